@@ -55,6 +55,7 @@ type Learner struct {
 	requested bool       // AddInSync was sent: the learner may be in sync already
 	changed   ring.Epoch // Candidate.Changed of the last AddInSync
 	sentAt    int64
+	beganAt   int64
 	heardAt   int64 // when the learner last sent anything about the slot, or owed nothing
 }
 
@@ -105,7 +106,7 @@ func (c *CatchUps) Tick(h ring.Slot) {
 		c.notBefore[h] = c.view.Now().Mono + int64(c.view.Params.NewHolder)
 		return
 	}
-	if !u.listed && c.view.Now().Since(u.sentAt) >= c.view.Params.Resend {
+	if !u.listed && c.view.Now().Since(u.sentAt) >= c.view.Params.Resend+c.transfers.Patience(u.To.Num) {
 		c.requestListing(h, u)
 	}
 	c.transfers.Resend(h, u.Transfer)
@@ -179,7 +180,7 @@ func (c *CatchUps) isDue(h ring.Slot) bool {
 func (c *CatchUps) begin(h ring.Slot) {
 	learner := c.view.Table().Slots[h].Learners[0]
 	c.active = append(c.active, h)
-	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.step.NextSeq(), span: c.store.NextSpan(h, 0), heardAt: c.view.Now().Mono, discards: c.view.Table().Member(learner.Num).Discards}
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.step.NextSeq(), span: c.store.NextSpan(h, 0), beganAt: c.view.Now().Mono, heardAt: c.view.Now().Mono, discards: c.view.Table().Member(learner.Num).Discards}
 	c.commits.AddLearner(h, learner)
 }
 
@@ -190,6 +191,9 @@ func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
 		u.heardAt = c.view.Now().Mono
 	}
 	timeout := 8*c.view.Params.Resend + c.view.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
+	if !c.peers.IsSilent(u.To.Num, 8*c.view.Params.Resend) { // pings do not wait behind records, so a slow link does not excuse those
+		timeout += c.transfers.Patience(u.To.Num)
+	}
 	return !u.requested && c.view.Now().Since(u.heardAt) >= timeout
 }
 
@@ -235,6 +239,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 		return
 	}
 	u.heardAt = c.view.Now().Mono
+	c.transfers.OnRoundTrip(from.Num, c.view.Now().Since(u.beganAt)) // only the shortest counts: that of a first listing
 	drop := &message.Discard{SlotEpoch: m.SlotEpoch}
 	for _, x := range m.Items {
 		if c.writes.IsWriting(m.Slot, x.ID) {

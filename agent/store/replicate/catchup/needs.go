@@ -26,6 +26,7 @@ type store interface {
 }
 
 type peers interface {
+	IsSilent(member.Number, time.Duration) bool
 	IsReachable(num member.Number) bool
 	Ping(to ring.Incarnation)
 	SendBulk(to ring.Incarnation, m message.Message)
@@ -62,6 +63,8 @@ type Transfers interface {
 	Acked(*transfer.Transfer, message.RecordAck) (size int64, renewed, ok bool)
 	Cancel(*transfer.Transfer)
 	InFlight() int64
+	OnRoundTrip(member.Number, time.Duration)
+	Patience(member.Number) time.Duration
 }
 
 // Touches sends deadlines.

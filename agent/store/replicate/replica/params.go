@@ -36,7 +36,7 @@ type Params struct {
 	NewHolder    time.Duration // how long a slot with two replicas waits before another member gets the third
 	BulkRate     int64         // bytes per second to one peer for catch-up and repair, while requests are slow
 	BulkDelay    time.Duration // from which on a request counts as slow for that; zero: the rate always holds
-	BulkWindow   int64         // bytes in flight to one peer for catch-up
+	BulkWindow   int64         // the most bytes in flight to one peer for catch-up
 	CatchUpSlots int           // slots whose learners catch up at the same time
 	StepRecords  int           // records of one slot that one step compares, lists, logs or removes
 	MaxWaiting   int           // requests that wait for one slot to open

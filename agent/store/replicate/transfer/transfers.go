@@ -42,6 +42,7 @@ type record struct {
 	version  session.Version
 	size     int64 // 0: not sent yet
 	sentAt   int64
+	resent   bool
 	deadline int64 // the earliest that was sent
 }
 
@@ -50,6 +51,10 @@ type budget struct {
 	inFlight   int64 // bytes sent and not acknowledged
 	tokens     int64 // bytes that may be sent now
 	refilledAt int64
+	window     window
+
+	ackedAt     int64 // when the last acknowledgement arrived
+	ackedSentAt int64 // when its record was sent
 }
 
 // New returns the transfers of a member.
@@ -81,8 +86,11 @@ func (x *Transfer) IsUnacked() bool {
 func (t *Transfers) budget(num member.Number) *budget {
 	b := t.budgets[num]
 	if b == nil {
-		b = &budget{}
+		b = &budget{window: newWindow()}
 		t.budgets[num] = b
+	}
+	if b.inFlight == 0 && b.ackedAt != 0 && t.view.Now().Since(b.ackedAt) > forgetAfter {
+		b.window, b.ackedAt = newWindow(), 0
 	}
 	return b
 }
@@ -106,6 +114,9 @@ func (t *Transfers) SendNext(h ring.Slot, x *Transfer) (n uint64) {
 	t.refill(b)
 	for len(x.queue) > 0 && b.inFlight < t.view.Params.BulkWindow && b.tokens > 0 {
 		r := x.queue[0]
+		if !r.done && !t.fits(b, h, r) {
+			break
+		}
 		x.queue = x.queue[1:]
 		if r.done || !t.sendRecord(h, x, r) {
 			continue
@@ -117,18 +128,48 @@ func (t *Transfers) SendNext(h ring.Slot, x *Transfer) (n uint64) {
 	return n
 }
 
+// fits reports whether the window has room for a record. One that is larger than the window travels alone.
+func (t *Transfers) fits(b *budget, h ring.Slot, r *record) bool {
+	if b.inFlight == 0 || b.window.size >= t.view.Params.BulkWindow {
+		return true
+	}
+	e := t.records.GetAgain(r.entry, h, r.id)
+	return e == nil || b.inFlight+int64(e.Cost()) <= b.window.size
+}
+
 // Resend sends records again that were not acknowledged in time.
 func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 	b := t.budget(x.To.Num)
 	t.refill(b)
 	keep := x.sent[:0]
 	for _, r := range x.sent {
-		if r.done || b.tokens > 0 && t.view.Now().Since(r.sentAt) >= 4*t.view.Params.Resend+t.view.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, r) {
+		if r.done || b.tokens > 0 && t.isOverdue(b, r) && !t.sendRecord(h, x, r) {
 			continue
 		}
 		keep = append(keep, r)
 	}
 	x.sent = keep
+}
+
+// isOverdue reports whether a record counts as lost. It is only queued while earlier ones are still being acknowledged.
+func (t *Transfers) isOverdue(b *budget, r *record) bool {
+	since := r.sentAt
+	if b.ackedSentAt <= r.sentAt {
+		since = max(since, b.ackedAt)
+	}
+	return t.view.Now().Since(since) >= 4*t.view.Params.Resend+t.view.Params.TransferTime(int(r.size))+b.window.patience(b.inFlight)
+}
+
+// OnRoundTrip takes the time in which a member has answered a bulk message without records.
+func (t *Transfers) OnRoundTrip(num member.Number, took time.Duration) {
+	w := &t.budget(num).window
+	w.roundTrip = min(w.roundTrip, took)
+}
+
+// Patience returns how much longer than on a fast link a member may take to answer a bulk message.
+func (t *Transfers) Patience(num member.Number) time.Duration {
+	b := t.budget(num)
+	return b.window.patience(b.inFlight)
 }
 
 // sendRecord reports false if there is no such record. A tombstone is sent even if it was removed meanwhile,
@@ -143,7 +184,7 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
 		t.done(x, r)
 		return false
 	}
-	if r.size == 0 {
+	if r.resent = r.size != 0; !r.resent {
 		r.size, r.deadline = int64(e.Cost()), e.LatestDeadline()
 	}
 	r.version, r.sentAt = e.Version(), t.view.Now().Mono
@@ -160,9 +201,21 @@ func (t *Transfers) Acked(x *Transfer, m message.RecordAck) (size int64, renewed
 	if r == nil || r.size == 0 || m.Version.Compare(r.version) < 0 {
 		return 0, false, false
 	}
+	t.measure(x, r)
 	t.done(x, r)
 	e := t.records.GetAgain(r.entry, m.Slot, r.id)
 	return r.size, e != nil && e.LatestDeadline() > r.deadline, true
+}
+
+// measure adapts the window to the acknowledgement of a record.
+func (t *Transfers) measure(x *Transfer, r *record) {
+	b := t.budget(x.To.Num)
+	b.ackedAt, b.ackedSentAt = t.view.Now().Mono, r.sentAt
+	if r.resent { // its delay is not known, since either message may have been acknowledged
+		b.window.shrink(r.size)
+		return
+	}
+	b.window.onAck(r.size, b.inFlight, t.view.Params.BulkWindow, t.view.Now().Since(r.sentAt))
 }
 
 func (t *Transfers) done(x *Transfer, r *record) {
@@ -268,6 +321,10 @@ func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 		return
 	}
 	if e := t.records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Version()) >= 0 {
-		t.done(x, x.records[m.ID])
+		r := x.records[m.ID]
+		if r.size != 0 {
+			t.measure(x, r)
+		}
+		t.done(x, r)
 	}
 }

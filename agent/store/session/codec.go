@@ -145,13 +145,16 @@ func readUint32(r *codec.Reader) uint32 { return uint32(r.UpTo(math.MaxUint32)) 
 
 func readNumber(r *codec.Reader) member.Number { return member.Number(readUint32(r)) }
 
-func appendAttr(b []byte, a *Attr) []byte {
+func appendAttr(b []byte, a *Attr) []byte { return append(appendAttrHead(b, a), a.Value...) }
+
+// appendAttrHead appends what stands before the bytes of an attribute's value.
+func appendAttrHead(b []byte, a *Attr) []byte {
 	b = codec.AppendBytes(b, a.Name)
 	b = appendType(b, a)
 	b = codec.AppendBool(b, a.Dead)
 	b = binary.AppendUvarint(b, a.Stamp.HLC)
 	b = binary.AppendUvarint(b, uint64(a.Stamp.Num))
-	return codec.AppendBytes(b, a.Value)
+	return binary.AppendUvarint(b, uint64(len(a.Value)))
 }
 
 func readAttr(r *codec.Reader) *Attr {
@@ -256,6 +259,15 @@ func readOp(r *codec.Reader, now int64) (o Op) {
 // appendRecord appends the encoding of a full record. now is the sender's clock: the encoding
 // has ages, not times.
 func appendRecord(b []byte, rec *Record, now int64) []byte {
+	b = appendRecordHead(b, rec)
+	for a := range rec.Attrs.All {
+		b = appendAttr(b, a)
+	}
+	return appendOps(b, rec.Ops, now)
+}
+
+// appendRecordHead appends what stands before a record's attributes.
+func appendRecordHead(b []byte, rec *Record) []byte {
 	b = codec.AppendBytes(b, rec.ID)
 	b = AppendVersion(b, rec.Version())
 	b = binary.AppendVarint(b, rec.Created)
@@ -267,11 +279,7 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 		b = appendMarks(b, rec.Marks())
 	}
 	b = codec.AppendBytes(b, rec.Labels().Rotated)
-	b = binary.AppendUvarint(b, uint64(rec.Attrs.Len()))
-	for a := range rec.Attrs.All {
-		b = appendAttr(b, a)
-	}
-	return appendOps(b, rec.Ops, now)
+	return binary.AppendUvarint(b, uint64(rec.Attrs.Len()))
 }
 
 // readRecord reads what appendRecord has written. now is the receiver's clock.

@@ -290,7 +290,10 @@ func (s *Store) step(k Keeper) {
 			s.dump.next++
 		}
 		// Changes wait for each commit to a complete log, but only for the end of a new one, which more syncs would delay.
-		isDue := s.dump.next%16 == 0 && (!s.dump.rebuild || s.waiting() > chunkBytes)
+		isDue := s.dump.next%16 == 0 || s.waiting() > chunkBytes/2
+		if s.dump.rebuild {
+			isDue = s.dump.next%16 == 0 && s.waiting() > chunkBytes
+		}
 		if isDue || s.dump.next == s.o.Slots || s.waiting() > maxEntry {
 			s.commit(k)
 		}

@@ -20,6 +20,10 @@ func (r *Replicas) log(w *Write) {
 	if w.logged != 0 || slices.ContainsFunc(updates, needsFull) { // a delta cannot follow itself
 		updates = r.inFull(w).Updates
 	}
+	r.logAs(w, updates)
+}
+
+func (r *Replicas) logAs(w *Write, updates []*session.Update) {
 	for i, x := range w.changes {
 		r.store.LogUpdate(w.Slot, x.Entry != nil && x.Entry.Hinted, updates[i])
 	}
@@ -69,10 +73,14 @@ func (r *Replicas) Dump(h ring.Slot) (more bool) {
 	if !r.journal.IsOn() {
 		return false
 	}
-	return r.store.DumpSlot(h, func(span session.Span) {
-		inSpan := func(u *session.Update) bool { return span.Has(session.PartOf(u.ID)) }
+	return r.store.DumpSlot(h, func(has func(session.ID) bool) {
+		isDumped := func(u *session.Update) bool { return has(u.ID) }
 		for w := range r.inSlot(h) {
-			if slices.ContainsFunc(w.updates, inSpan) && r.isLoggedOnBase(w) {
+			switch {
+			case !slices.ContainsFunc(w.updates, isDumped) || !r.isLoggedOnBase(w):
+			case r.journal.MayRepeat():
+				r.logAs(w, w.updates)
+			default:
 				r.log(w)
 			}
 		}

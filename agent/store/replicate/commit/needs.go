@@ -22,7 +22,7 @@ type records interface {
 
 type store interface {
 	AddHint(e *session.Entry, since int64)
-	DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool)
+	DumpSlot(h ring.Slot, logPending func(has func(session.ID) bool)) (more bool)
 	EndOfMargin(e *session.Entry, from int64, left, latest time.Duration) int64
 	FromBackend(h ring.Slot, found *backend.Session) error
 	FullUpdate(e *session.Entry, rec *session.Record) *session.Update
@@ -44,6 +44,8 @@ type journal interface {
 	IsOn() bool
 	Last() uint64
 	NeedsFull(h ring.Slot, id session.ID) bool
+	// MayRepeat reports whether a dump may log a delta again.
+	MayRepeat() bool
 }
 
 type peers interface {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -23,13 +24,12 @@ type Journal struct {
 	on    bool // a disk keeps the log, or is about to
 	last  uint64
 	store ring.Store
-	// whole is the first slot whose changes are logged as full records: the log may
-	// have been cut after the record that a delta is based on.
-	whole    ring.Slot
-	nextPart session.Part // of that slot, where its dump goes on
-	// dumped has the sessions with several attributes that were logged in full during the dump. Their further changes need not be.
-	dumped map[session.ID]bool
-	room   session.Attr // for logStored
+	// whole is the first slot that the dump has not finished: the log may be cut after the
+	// record that a delta in it is based on.
+	whole   ring.Slot
+	dump    dump
+	loading *loading
+	room    session.Attr // for logStored
 }
 
 // The first byte of a log record says its kind. The numbers never change.
@@ -41,12 +41,14 @@ const (
 	logDiscards
 	logTouchWithMargin // since format 5
 	logUse             // since format 7
+	logPiece           // since format 7
 )
 
 // The flags of a logged put.
 const (
-	putHinted   byte = 1 << iota
-	putKeepDead      // the delta keeps removed attributes
+	putHinted      byte = 1 << iota
+	putKeepDead         // the delta keeps removed attributes
+	putMayLackBase      // since format 7: the delta is skipped if it does not apply, since a dump has its result
 )
 
 // ErrJournal means that a log is not one that a member has written.
@@ -56,7 +58,16 @@ var ErrJournal = errors.New("the log of sessions is damaged")
 func (j *Journal) IsOn() bool { return j.on }
 
 // NeedsFull reports whether a session's next change is logged as a full record.
-func (j *Journal) NeedsFull(h ring.Slot, id session.ID) bool { return h >= j.whole && !j.dumped[id] }
+func (j *Journal) NeedsFull(h ring.Slot, id session.ID) bool {
+	return j.mayLackBase(h, id) && !j.dump.inPieces
+}
+
+// MayRepeat reports whether DumpSlot's caller may log a delta again.
+func (j *Journal) MayRepeat() bool { return j.dump.inPieces }
+
+func (j *Journal) mayLackBase(h ring.Slot, id session.ID) bool {
+	return h >= j.whole && !j.dump.dumped[id]
+}
 
 // Last returns the number of the last log record.
 func (j *Journal) Last() uint64 { return j.last }
@@ -85,8 +96,8 @@ func (s *Store) appendRecord(kind byte, h ring.Slot) []byte {
 
 // LogUpdate logs a change of a session.
 func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
-	if s.Journal.dumped != nil && u.Full != nil && u.Full.Attrs.Len() > 1 {
-		s.Journal.dumped[u.Full.ID] = true
+	if s.Journal.dump.dumped != nil && u.Full != nil && u.Full.Attrs.Len() > 1 {
+		s.Journal.dump.dumped[u.Full.ID] = true
 	}
 	var flags byte
 	if hinted {
@@ -94,6 +105,9 @@ func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
 	}
 	if u.Full == nil && s.view.table.KeepsRemovals() {
 		flags |= putKeepDead
+	}
+	if u.Full == nil && s.Journal.dump.inPieces && s.Journal.mayLackBase(h, u.ID) {
+		flags |= putMayLackBase
 	}
 	s.step.out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.view.now.Mono)
 }
@@ -106,14 +120,17 @@ func (s *Store) LogRecord(e *session.Entry) {
 
 // logStored is LogUpdate for a StoredUpdate. It allocates nothing, since a stop does it for all sessions in a hurry.
 func (s *Store) logStored(e *session.Entry) {
-	if s.Journal.dumped != nil && e.AttrCount() > 1 {
-		s.Journal.dumped[e.ID] = true
+	if s.Journal.dump.dumped != nil && e.AttrCount() > 1 {
+		s.Journal.dump.dumped[e.ID] = true
 	}
-	var flags byte
+	s.step.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flagsOf(e)), s.timesOf(e), s.view.now.Mono, &s.Journal.room)
+}
+
+func flagsOf(e *session.Entry) byte {
 	if e.Hinted {
-		flags = putHinted
+		return putHinted
 	}
-	s.step.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), s.timesOf(e), s.view.now.Mono, &s.Journal.room)
+	return 0
 }
 
 // AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
@@ -173,38 +190,7 @@ func (s *Store) SetDiscards(count uint32) {
 // on the disk: the log goes on, since answers wait for its numbers.
 func (s *Store) SetStore(id ring.Store, doubt bool) {
 	s.Journal.on, s.Journal.store = id != ring.Store{} || doubt, id
-}
-
-// BeginDump begins to log everything again. Until DumpSlot has come to a slot, its
-// changes are logged as full records, so that the log before this point can be
-// deleted.
-func (s *Store) BeginDump() {
-	j := &s.Journal
-	j.on, j.whole, j.nextPart, j.dumped = true, 0, 0, map[session.ID]bool{}
-}
-
-// DumpSlot logs the next records of a slot, and then calls logPending. It reports whether the slot has more. It is
-// called for each slot in order.
-func (s *Store) DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool) {
-	j := &s.Journal
-	if h == 0 {
-		s.SetDiscards(s.discards)
-	}
-	span := s.Records.NextSpan(h, j.nextPart, s.view.Params.StepRecords)
-	entries := session.ByUse(s.Records.InParts(h, span.Has))
-	session.Preload(entries)
-	for _, e := range entries {
-		s.LogRecord(e)
-	}
-	logPending(span)
-	j.nextPart = span.To % session.SlotParts
-	if j.nextPart == 0 {
-		j.whole = h + 1
-	}
-	if j.whole == ring.Slots {
-		j.dumped = nil
-	}
-	return j.nextPart != 0
+	s.Journal.loading = nil // a crash has ended its dump
 }
 
 // Load applies log records of an earlier run, in their order, before the first step.
@@ -214,8 +200,13 @@ func (s *Store) Load(records []byte, elapsed time.Duration) error {
 	r := codec.NewReader(records)
 	l := loader{s, elapsed}
 	for r.Len() > 0 && r.Err() == nil {
-		if err := l.record(r); err != nil {
+		rest := records[len(records)-r.Len():]
+		id, err := l.record(r)
+		if err != nil {
 			return err
+		}
+		if x := s.Journal.loading; x != nil && x.id == id {
+			x.since = append(x.since, logged{bytes.Clone(rest[:len(rest)-r.Len()]), l.writtenAt()})
 		}
 	}
 	if err := r.Err(); err != nil {
@@ -230,20 +221,25 @@ type loader struct {
 	elapsed time.Duration
 }
 
-// record applies one record. The caller finds errors of r.
-func (l loader) record(r *codec.Reader) error {
+func (l loader) writtenAt() int64 { return l.view.now.Mono - int64(l.elapsed) }
+
+// record applies one record, and returns the session that it changes. The caller finds errors of r.
+func (l loader) record(r *codec.Reader) (id session.ID, err error) {
 	kind, h := r.Byte(), message.ReadSlot(r)
-	writtenAt := l.view.now.Mono - int64(l.elapsed)
+	writtenAt := l.writtenAt()
 	switch kind {
 	case logPut:
 		flags := r.Byte()
 		u := session.ReadUpdate(r, writtenAt)
 		if r.Err() != nil {
-			return nil
+			return "", nil
 		}
-		return l.update(h, flags, u)
+		return u.ID, l.update(h, flags, u)
+	case logPiece:
+		return "", l.piece(r, h)
 	case logTouch, logTouchWithMargin:
-		id, left, latest := message.ReadID(r), r.Duration(), time.Duration(0)
+		id = message.ReadID(r)
+		left, latest := r.Duration(), time.Duration(0)
 		if kind == logTouchWithMargin {
 			latest = r.Duration()
 		}
@@ -252,17 +248,19 @@ func (l loader) record(r *codec.Reader) error {
 			e.RaiseLatest(l.EndOfMargin(e, writtenAt, left, latest))
 		}
 	case logUse:
-		id, idle := message.ReadID(r), r.Duration()
+		id = message.ReadID(r)
+		idle := r.Duration()
 		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
 			l.RaiseUse(e, writtenAt-int64(idle))
 		}
 	case logRemove:
-		id := message.ReadID(r)
+		id = message.ReadID(r)
 		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
 			l.Records.Remove(e)
 		}
 	case logHint:
-		id, hinted := message.ReadID(r), r.Bool()
+		id = message.ReadID(r)
+		hinted := r.Bool()
 		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
 			l.setHinted(e, hinted)
 		}
@@ -273,7 +271,7 @@ func (l loader) record(r *codec.Reader) error {
 	default:
 		r.Fail(fmt.Errorf("record of kind %d: %w", kind, codec.ErrMalformed))
 	}
-	return nil
+	return id, nil
 }
 
 func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
@@ -283,6 +281,9 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 		rec = e.Record()
 	}
 	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.view.now.Mono)
+	if err != nil && flags&putMayLackBase != 0 {
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("%w: a change is not based on the record before it: %w", ErrJournal, err)
 	}

@@ -169,6 +169,11 @@ func (a *Agent) Close(ctx context.Context) error {
 	if a.config.Get().Node.LeaveOnTerminate {
 		a.Lifecycle.TryLeave(ctx)
 	}
+	return a.Stop(ctx)
+}
+
+// Stop is Close for a member that comes back in any case.
+func (a *Agent) Stop(ctx context.Context) error {
 	a.Lifecycle.Reach(lifecycle.Stopping)
 	if !a.Lifecycle.Await(ctx, lifecycle.Stopped) {
 		return fmt.Errorf("stop the agent: %w", ctx.Err())

@@ -16,5 +16,6 @@ func buildAgent(ctx context.Context, cfg config.Runtime, log hclog.Logger, reloa
 	if err != nil {
 		return nil, err // the interface must be nil, not hold a nil *Agent
 	}
+	a.GuardAddress() // the command restarts the agent when a better address appears
 	return a, nil
 }

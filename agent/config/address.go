@@ -17,7 +17,8 @@ type Host struct {
 	Name      string
 	Home      string // the user's home directory; empty: unknown
 	Addresses []HostAddress
-	Memory    int64 // bytes that this process may use; 0: unknown
+	Networks  []netip.Prefix // those of the addresses
+	Memory    int64          // bytes that this process may use; 0: unknown
 	// Resolve returns the addresses of a host name or an SRV name, and Source the address from which this machine
 	// would reach another. Both return nothing if they do not know, and may be nil.
 	Resolve func(name string) []netip.Addr
@@ -57,6 +58,8 @@ func ThisHost() (Host, error) {
 			if ipnet, ok := a.(*net.IPNet); ok {
 				if addr, ok := netip.AddrFromSlice(ipnet.IP); ok && !slices.Contains(virtual, addr.Unmap()) {
 					h.Addresses = append(h.Addresses, HostAddress{Interface: i.Name, Addr: addr.Unmap()})
+					ones, bits := ipnet.Mask.Size()
+					h.Networks = append(h.Networks, netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen()-(bits-ones)))
 				}
 			}
 		}

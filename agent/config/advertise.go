@@ -16,25 +16,51 @@ const (
 	maxResolved    = 3 // names, so that a DNS server that is down delays a start only briefly
 )
 
+// evidence is what speaks for an address of this machine.
+type evidence int
+
+const (
+	noEvidence  evidence = iota
+	wasFormer            // the cluster knows this member at it
+	byGateway            // a route to the agents to join begins at it
+	sameNetwork          // the same, and they are in its network
+	isListed             // it is among the addresses to join
+)
+
 // addressToward returns the one of some own addresses that is among the join addresses, or else the one that
-// the route to the first of them begins at. It reports false if there is none.
-func (h Host) addressToward(own []HostAddress, joins []string) (netip.Addr, bool) {
-	isOwn := func(addr netip.Addr) bool {
-		return addr.IsGlobalUnicast() && slices.ContainsFunc(own, func(a HostAddress) bool { return a.Addr == addr })
-	}
-	if isOwn(h.Advertised) { // a reload does not depend on DNS
-		return h.Advertised, true
-	}
+// the route to the first of them begins at, or else the former one. The route counts more than the former
+// address, so that an address that was wrong once does not stay.
+func (h Host) addressToward(own []HostAddress, joins []string, former netip.Addr) (netip.Addr, evidence) {
+	isOwn := func(addr netip.Addr) bool { return hasAddress(own, addr) }
 	targets := h.addressesOf(joins)
 	if i := slices.IndexFunc(targets, isOwn); i >= 0 {
-		return targets[i], true
+		return targets[i], isListed
 	}
 	for i := 0; i < len(targets) && h.Source != nil; i++ {
-		if from := h.Source(targets[i]); isOwn(from) {
-			return from, true
+		from := h.Source(targets[i])
+		switch {
+		case !isOwn(from):
+		case slices.ContainsFunc(h.Networks, func(p netip.Prefix) bool { return p.Contains(from) && p.Contains(targets[i]) }):
+			return from, sameNetwork
+		default:
+			return from, byGateway
 		}
 	}
-	return netip.Addr{}, false
+	if isOwn(former) {
+		return former, wasFormer
+	}
+	return netip.Addr{}, noEvidence
+}
+
+func hasAddress(all []HostAddress, addr netip.Addr) bool {
+	return slices.ContainsFunc(all, func(a HostAddress) bool { return a.Addr == addr })
+}
+
+// usable returns the addresses that an agent could advertise.
+func (h Host) usable(onlyIPv4 bool) []HostAddress {
+	return slices.DeleteFunc(slices.Clone(h.Addresses), func(a HostAddress) bool {
+		return !a.Addr.IsGlobalUnicast() || onlyIPv4 && !a.Addr.Is4()
+	})
 }
 
 // addressesOf returns the addresses in a list to join, in its order. A name yields those of one IP version, IPv4 if it can.

@@ -28,6 +28,9 @@ type Loaded struct {
 	Warnings Problems // what will work, but probably not as intended
 	Read     []string // the files, in order
 	Skipped  []string // entries of directories that are not read
+	// Awaited says why an agent cannot start until the machine gets an address. Load may return it with an
+	// error; Runtime then has only the options of the log.
+	Awaited string
 }
 
 // loader fills in the options from one source after the other, then checks them.
@@ -42,6 +45,8 @@ type loader struct {
 	unread   map[string]Problem // values in force that cannot be read, by option
 	problems Problems
 	warnings Problems
+
+	awaitsAddress bool // an address that comes late would solve a problem with advertise
 }
 
 func newLoader(host Host) *loader {
@@ -91,9 +96,12 @@ func Load(o Options) (Loaded, error) {
 	l.warnings.sort()
 	out.Warnings = l.warnings
 	if problems := l.allProblems(); len(problems) > 0 {
+		if l.awaitsAddress && len(problems) == 1 && problems[0].Option == "advertise" {
+			out.Awaited, out.Runtime.Log = problems[0].Rule, l.file.Log
+		}
 		return out, problems
 	}
-	out.Runtime = l.file.Runtime
+	out.Runtime, out.Awaited = l.file.Runtime, l.file.awaitedNetwork(l.host)
 	return out, nil
 }
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rondel-project/rondel/agent/datadir"
 )
 
 // defaultAddress stands for the address of a listener that has a port alone, until
@@ -118,25 +120,36 @@ func (n *Network) check(l *loader, j Join) {
 	n.HTTP, n.Gossip, n.RPC = withAddress(n.HTTP, n.Client), withAddress(n.Gossip, n.Bind), withAddress(n.RPC, n.Bind)
 }
 
-// chooseAdvertise chooses the address for other agents: the one on the way to them, or else the only one.
+// chooseAdvertise chooses the address for other agents: the one on the way to them, or else the former one, or else
+// the only one. BetterAddress corrects the choice if an address comes late.
 func (n *Network) chooseAdvertise(l *loader, j Join) {
 	if !n.Bind.IsUnspecified() {
 		n.Advertise = n.Bind
 		return
 	}
-	addresses := l.host.Addresses
-	if l.isSet("bind") && n.Bind.Is4() {
-		addresses = slices.DeleteFunc(slices.Clone(addresses), func(a HostAddress) bool { return !a.Addr.Is4() })
+	onlyIPv4, joins := l.isSet("bind") && n.Bind.Is4(), slices.Concat(j.Retry, j.Once)
+	usable, former := l.host.usable(onlyIPv4), datadir.FormerAddress(l.file.Node.DataDir)
+	candidates, found := reachable(usable), noEvidence
+	var addr netip.Addr
+	switch {
+	case hasAddress(usable, l.host.Advertised): // a reload does not depend on DNS
+		addr, found = l.host.Advertised, wasFormer
+	case len(usable) == 1 && usable[0].Addr == former: // nor does the usual restart
+		addr, found = former, wasFormer
+	case len(usable) > 0:
+		addr, found = l.host.addressToward(usable, joins, former)
 	}
-	candidates := reachable(addresses)
-	if usable := slices.DeleteFunc(slices.Clone(addresses), func(a HostAddress) bool { return !a.Addr.IsGlobalUnicast() }); len(usable) > 1 {
-		joins := slices.Concat(j.Retry, j.Once)
-		if addr, ok := l.host.addressToward(usable, joins); ok {
-			candidates = []HostAddress{{Addr: addr}}
-		} else if len(joins) > 0 && len(candidates) == 1 {
-			l.warn("advertise", candidates[0].Addr, "is a guess, since no address to join has a route or a name that resolves; set it if the others cannot reach that")
-		}
+	if found != noEvidence {
+		candidates = []HostAddress{{Addr: addr}}
+	} else if len(joins) > 0 && len(usable) > 1 && len(candidates) == 1 {
+		l.warn("advertise", candidates[0].Addr, "is a guess, since no address to join has a route or a name that resolves; set it if the others cannot reach that")
 	}
+	choice := AddressChoice{onlyIPv4: onlyIPv4}
+	if former.IsGlobalUnicast() && !hasAddress(usable, former) {
+		choice.missing = former
+	}
+	// With -join, the agent does not start unless another one responds at once.
+	l.awaitsAddress = len(j.Once) == 0 && (len(candidates) == 0 || len(j.Retry) > 0 || choice.missing.IsValid())
 	switch {
 	case len(candidates) == 1:
 		n.Advertise = candidates[0].Addr
@@ -151,6 +164,9 @@ func (n *Network) chooseAdvertise(l *loader, j Join) {
 	default:
 		l.fail("advertise", "", "this machine has no address that others can reach; for several agents on this machine, start each with a loopback address of its own, as in -bind=127.0.0.11")
 		return
+	}
+	if !l.file.Dev { // a restart would lose its sessions
+		l.file.Address = choice.of(n.Advertise, found, joins, former)
 	}
 	if n.Advertise.Is6() && !l.isSet("bind") {
 		n.Bind = netip.IPv6Unspecified()

@@ -34,6 +34,8 @@ type Runtime struct {
 	// Services already; instances that are registered by API inherit them.
 	ServiceDefaults map[string]api.ServiceRegistration
 
+	Address AddressChoice `opt:"-"` // zero if bind or advertise names the address
+
 	Origins Origins // the source of each option that is set
 }
 

@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -30,6 +33,23 @@ func (d *Dir) CachedTable() (*ring.Table, error) {
 		return nil, fmt.Errorf("%s is damaged and ignored, the cluster knows it: %w", d.Path(Table), err)
 	}
 	return t, nil
+}
+
+// FormerAddress returns the address that the last table in a directory has for the directory's own member, or the
+// zero value. It needs no lock and changes nothing. Open and CachedTable report files that cannot be read.
+func FormerAddress(path string) netip.Addr {
+	d := &Dir{path: path}
+	t, _ := d.CachedTable()
+	if t == nil {
+		return netip.Addr{}
+	}
+	text, _ := os.ReadFile(d.Path(NodeID))
+	self := t.ByID(member.ID(strings.TrimSpace(string(text))))
+	if self == nil {
+		return netip.Addr{}
+	}
+	at, _ := netip.ParseAddrPort(self.Addr)
+	return at.Addr()
 }
 
 // CacheTable keeps a table for the next run, and raises the directory's format to its protocol.

@@ -79,6 +79,9 @@ func (s *Server) healthAgent(r *request) (any, error) {
 	}
 	warnings = append(warnings, s.o.Process.Warnings()...)
 	if len(found) > 0 {
+		if problem := s.o.Doctor.AddressProblem(); problem != "" { // the cause comes before its effects
+			found = append([]string{problem}, found...)
+		}
 		for _, e := range errs { // they forbid no restart, so they come last
 			found = append(found, "users get errors: "+e)
 		}

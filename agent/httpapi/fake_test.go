@@ -639,6 +639,8 @@ func (f fakeProcess) Warnings() []string { return nil }
 
 type fakeDoctor struct{}
 
+func (fakeDoctor) AddressProblem() string { return "" }
+
 func (fakeDoctor) Examine(context.Context) (api.Diagnosis, error) {
 	return api.Diagnosis{Node: "m1", Findings: []api.Finding{}}, nil
 }

@@ -254,6 +254,8 @@ type Logs interface {
 // Doctor examines the agent and its cluster on request.
 type Doctor interface {
 	Examine(ctx context.Context) (api.Diagnosis, error)
+	// AddressProblem says why the advertised address may be what keeps this agent from the others; "" if it is not.
+	AddressProblem() string
 	// Profiles returns profiles of the process by name.
 	Profiles() map[string][]byte
 }

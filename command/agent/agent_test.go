@@ -69,6 +69,15 @@ func (f *fakeAgent) Close(ctx context.Context) error {
 	return nil
 }
 
+func (f *fakeAgent) Stop(context.Context) error {
+	f.once.Do(func() { close(f.stopped) })
+	return nil
+}
+
+func (f *fakeAgent) HasMetOthers() bool { return false }
+
+func (f *fakeAgent) AddressProblem() string { return "" }
+
 func (f *fakeAgent) Reload(cfg config.Runtime) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -172,7 +181,7 @@ func TestAgent_secondSignalStopsAtOnce(t *testing.T) {
 		signals <- syscall.SIGTERM
 		signals <- syscall.SIGTERM
 		time.AfterFunc(time.Second, func() { signals <- syscall.SIGTERM })
-		err := supervise(fake, &reloader{}, hclog.NewNullLogger(), signals)
+		_, err := supervise(fake, &reloader{}, hclog.NewNullLogger(), signals, nil)
 		if err == nil || !strings.Contains(err.Error(), "stopped before all sessions were handed over") || time.Since(began) != time.Second {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}

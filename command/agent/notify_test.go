@@ -31,7 +31,7 @@ func TestNotify(t *testing.T) {
 
 	signals := make(chan os.Signal, 1)
 	signals <- syscall.SIGTERM
-	if err := supervise(idleAgent{closed: make(chan struct{})}, &reloader{}, hclog.NewNullLogger(), signals); err != nil {
+	if _, err := supervise(idleAgent{closed: make(chan struct{})}, &reloader{}, hclog.NewNullLogger(), signals, nil); err != nil {
 		t.Fatal(err)
 	}
 	_ = manager.SetReadDeadline(time.Now().Add(time.Minute))

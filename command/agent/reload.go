@@ -26,6 +26,13 @@ func (r *reloader) attach(a Agent) {
 	r.agent = a
 }
 
+// running returns the configuration in force.
+func (r *reloader) running() config.Runtime {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.current
+}
+
 // drain returns how long requests may take to end when the agent stops.
 func (r *reloader) drain() time.Duration {
 	r.mu.Lock()

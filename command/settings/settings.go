@@ -86,6 +86,12 @@ func (s *Settings) KeepAddress(running config.Runtime) {
 	}
 }
 
+// WithAddress returns a copy whose Load chooses an address to advertise, if the machine has it.
+func (s Settings) WithAddress(addr netip.Addr) *Settings {
+	s.advertised = addr
+	return &s
+}
+
 // Load reads the configuration: first the paths from flags, then those given here.
 // Each call reads the files again.
 func (s *Settings) Load(environ []string, paths ...string) (config.Loaded, error) {

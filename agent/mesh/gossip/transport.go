@@ -37,6 +37,7 @@ type transport struct {
 	sealer  sealer
 	gossip  *Gossip
 	cluster atomic.Pointer[clusterTag] // nil: none yet
+	guard   atomic.Pointer[Guard]      // nil: none
 
 	foreign atomic.Uint64 // packets dropped because of their tag
 
@@ -169,6 +170,9 @@ func (t *transport) receivePackets() {
 			t.foreign.Add(1)
 			continue
 		}
+		if !t.allowsPackets() {
+			continue
+		}
 		p := &memberlist.Packet{Buf: bytes.Clone(b[tagSize:n]), From: net.UDPAddrFromAddrPort(from), Timestamp: at}
 		select {
 		case t.packets <- p:
@@ -214,7 +218,7 @@ func (t *transport) accept(conn net.Conn) {
 	stop := context.AfterFunc(t.ctx, func() { conn.Close() })
 	defer stop()
 	code, h, err := t.readHello(conn)
-	if err == nil && t.gossip.staysAwayFrom(h) {
+	if err == nil && (t.gossip.staysAwayFrom(h) || !t.allowsStream(conn)) {
 		conn.Close()
 		return
 	}
@@ -320,6 +324,9 @@ func (t *transport) ask(ctx context.Context, addr netip.AddrPort, h hello) (repl
 }
 
 func (t *transport) handshake(conn net.Conn, h hello, deadline time.Time, limit uint32) (reply, error) {
+	if !t.allowsStream(conn) {
+		return reply{}, errWithheld
+	}
 	conn.SetDeadline(deadline)
 	body, err := h.encode()
 	if err != nil {

@@ -101,6 +101,7 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 	if pending := d.Pending(); len(pending) > 0 {
 		f.warn("config", "these options have changed, and are not in force yet: "+strings.Join(pending, ", "), "restart the agent")
 	}
+	f.address(d.AddressProblem())
 	return f.diagnosis(cfg.Node.Name), ctx.Err()
 }
 

@@ -44,7 +44,9 @@ func WithoutAgent(ctx context.Context, absent error, load func() (config.Loaded,
 		f.pass("config", "it is valid")
 		f.redisPort(cfg, thisMachine())
 		f.ports(cfg)
-		f.peers(ctx, cfg)
+		if !f.peers(ctx, cfg) {
+			f.address(cmp.Or(loaded.Awaited, cfg.Address.Warning))
+		}
 		f.disk(existingParent(cfg.Node.DataDir))
 		f.certificates(cfg, nil, time.Now())
 		f.applications(ctx, cfg)
@@ -72,7 +74,8 @@ func (f *findings) ports(cfg *config.Runtime) {
 }
 
 // peers connects to the agents to join. It assumes that one with this agent's gossip port has its other port too.
-func (f *findings) peers(ctx context.Context, cfg *config.Runtime) {
+// It reports whether any of their machines has responded.
+func (f *findings) peers(ctx context.Context, cfg *config.Runtime) (responded bool) {
 	self := netip.AddrPortFrom(cfg.Network.Advertise, cfg.Network.Gossip.Port())
 	var addrs []netip.AddrPort
 	for _, at := range f.resolve(ctx, check.Critical, cfg.Node.Name, self, slices.Concat(cfg.Join.Once, cfg.Join.Retry)) {
@@ -85,11 +88,13 @@ func (f *findings) peers(ctx context.Context, cfg *config.Runtime) {
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			status = check.Warning // its agent may not run yet either
 		}
+		responded = responded || err == nil || status == check.Warning
 		f.connection(status, cfg.Node.Name, "the agent to join", addrs[i], err)
 	}
 	if len(addrs) > 0 {
 		f.pass("tcp", "the agents to join accept connections")
 	}
+	return responded
 }
 
 func (f *findings) applications(ctx context.Context, cfg *config.Runtime) {

@@ -8,6 +8,9 @@ import json
 import os
 import re
 import secrets
+import select
+import socket
+import socketserver
 import subprocess
 import tempfile
 import threading
@@ -279,6 +282,26 @@ def stored(b):
     return operator.request("GET", "/" + session["ID"])
 
 
+class Relay(socketserver.ThreadingTCPServer):
+    """Stands before an agent, and records what the library sends and receives."""
+
+    daemon_threads = True
+
+    def __init__(self, test):
+        super().__init__(("127.0.0.1", 0), None)
+        self.sent, self.received = bytearray(), bytearray()
+        threading.Thread(target=self.serve_forever).start()
+        test.addClassCleanup(lambda: self.shutdown() or self.server_close())
+
+    def finish_request(self, library, _):
+        with socket.create_connection(cluster.agents[0]["http"].split(":")) as agent:
+            ways = {library: (agent, self.sent), agent: (library, self.received)}
+            while data := (source := select.select(ways, [], [])[0][0]).recv(65536):
+                target, record = ways[source]
+                record.extend(data)
+                target.sendall(data)
+
+
 class Container:
     maxDiff = None
     scenarios = JAVA_SCENARIOS
@@ -294,7 +317,9 @@ class Container:
         cls.stock = Instance(cls, "stock", {"": {}, "/other": {}}, None)
         cls.one = Instance(cls, "one", {"": site, "/other": patient, "/third": patient, "/small": site | {"rondel.memory": 1}}, os.environ["JAR"])
         down = site | {"rondel.addresses": f"127.0.0.1:{free_port()}", "rondel.timeout": 1}
-        cls.two = Instance(cls, "two", {"": site, "/other": patient, "/down": down}, os.environ["JAR"])
+        cls.relay = Relay(cls)
+        relayed = site | {"rondel.addresses": f"127.0.0.1:{cls.relay.server_address[1]}"}
+        cls.two = Instance(cls, "two", {"": site, "/other": patient, "/down": down, "/relayed": relayed}, os.environ["JAR"])
         for instance in cls.stock, cls.one, cls.two:
             wait_for(instance)
 
@@ -339,6 +364,15 @@ class Container:
         for instance in self.one, self.two, self.one:
             do(b.copy(instance), "items", "show", "remove absent")
         self.assertEqual(stored(b)["Version"], version)
+
+    def test_a_request_checks_the_version_once_and_gets_no_unchanged_session(self):
+        b = self.browser().log_in()
+        do(b, "large text 50000", "item")
+        there = b.copy(self.two.at("/relayed"))
+        for _ in range(20):
+            do(there, "items", "show", "items")
+        self.assertIn(self.relay.sent.count(b"?touch"), range(20, 30))  # a check in the background can fall into a request
+        self.assertIn(len(self.relay.received), range(50000, 100000))
 
     def test_operator_ends_the_sessions_of_a_user(self):
         devices, other = [self.browser(proxied).log_in("eve") for proxied in (False, True)], self.browser().log_in()

@@ -209,9 +209,12 @@ func (t *checkedTransport) checkTerm(term uint64, err error) error {
 	return err
 }
 
-// overLiveConnection calls send again at once if it took a connection that has ended since its last use. Raft
-// would wait for Timings.Commit, or for the next election.
-func overLiveConnection(send func() error) error {
+// overLiveConnection calls send, unless this server is muted. It calls it again at once if it took a connection that
+// has ended since its last use. Raft would wait for Timings.Commit, or for the next election.
+func (t *checkedTransport) overLiveConnection(send func() error) error {
+	if t.node.isMuted() {
+		return errMuted
+	}
 	err := send()
 	for tries := 0; isDisconnect(err) && tries < maxPool; tries++ {
 		err = send()
@@ -222,7 +225,7 @@ func overLiveConnection(send func() error) error {
 // AppendEntries implements raft.Transport.
 func (t *checkedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, m *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	asked := time.Now()
-	err := overLiveConnection(func() error { return t.Transport.AppendEntries(id, to, m, response) })
+	err := t.overLiveConnection(func() error { return t.Transport.AppendEntries(id, to, m, response) })
 	err = t.checkTerm(response.Term, err)
 	if err == nil && response.Success {
 		t.node.quorum.confirm(id, asked)
@@ -237,13 +240,13 @@ func (t *checkedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddre
 
 // RequestVote implements raft.Transport.
 func (t *checkedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, m *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
-	err := overLiveConnection(func() error { return t.Transport.RequestVote(id, to, m, response) })
+	err := t.overLiveConnection(func() error { return t.Transport.RequestVote(id, to, m, response) })
 	return t.checkTerm(response.Term, err)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *checkedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, m *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	err := overLiveConnection(func() error { return t.Transport.(raft.WithPreVote).RequestPreVote(id, to, m, response) })
+	err := t.overLiveConnection(func() error { return t.Transport.(raft.WithPreVote).RequestPreVote(id, to, m, response) })
 	return t.checkTerm(response.Term, err)
 }
 

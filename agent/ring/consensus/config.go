@@ -97,6 +97,10 @@ type Config struct {
 	// not block. Nil: always the configuration's.
 	Address func(member.ID) string
 
+	// CanWrite tests whether another server responds and writes to its disk promptly. Nil: a leader
+	// whose disk hangs keeps leading.
+	CanWrite func(member.ID) bool
+
 	// SnapshotEvery is after how many entries a snapshot is taken, Trailing how
 	// many entries are kept for followers that lag. 0: the default.
 	SnapshotEvery, Trailing uint64

@@ -18,6 +18,9 @@ type guard struct {
 	raft.StableStore
 	fault   func(error)
 	running atomic.Bool // goroutines of Raft that call after an error end instead of panicking
+
+	mayAbandon func() bool                   // a write that hangs
+	abandoned  atomic.Pointer[chan struct{}] // closed when that write has returned
 }
 
 // keyTerm is Raft's own key for the present term.
@@ -76,7 +79,7 @@ func (g *guard) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l})
 
 // StoreLogs implements raft.LogStore.
 func (g *guard) StoreLogs(logs []*raft.Log) error {
-	err := g.LogStore.StoreLogs(logs)
+	err := g.write(func() error { return g.LogStore.StoreLogs(logs) })
 	if err != nil {
 		err = fmt.Errorf("write the raft log: %w", err)
 	}
@@ -85,7 +88,7 @@ func (g *guard) StoreLogs(logs []*raft.Log) error {
 
 // DeleteRange implements raft.LogStore.
 func (g *guard) DeleteRange(from, to uint64) error {
-	err := g.LogStore.DeleteRange(from, to)
+	err := g.write(func() error { return g.LogStore.DeleteRange(from, to) })
 	if err != nil {
 		err = fmt.Errorf("shorten the raft log: %w", err)
 	}
@@ -94,10 +97,10 @@ func (g *guard) DeleteRange(from, to uint64) error {
 
 // Set implements raft.StableStore.
 func (g *guard) Set(key, val []byte) error {
-	return g.report(failedWrite(g.StableStore.Set(key, val)), true)
+	return g.report(failedWrite(g.write(func() error { return g.StableStore.Set(key, val) })), true)
 }
 
 // SetUint64 implements raft.StableStore.
 func (g *guard) SetUint64(key []byte, val uint64) error {
-	return g.report(failedWrite(g.StableStore.SetUint64(key, val)), true)
+	return g.report(failedWrite(g.write(func() error { return g.StableStore.SetUint64(key, val) })), true)
 }

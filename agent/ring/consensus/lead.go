@@ -53,6 +53,8 @@ func (n *Node) Lead(ctx context.Context, work func(context.Context, Term) error)
 			l.stop()
 			if leads {
 				l.start(ctx)
+			} else if l.raft.CurrentTerm() == l.term { // it has lost its majority, and nobody has replaced it
+				n.mute(standBackFor)
 			}
 		case err := <-l.done:
 			l.stop()

@@ -38,8 +38,9 @@ type Node struct {
 
 	recoveries chan recovery
 	suspension watch.Value[suspension]
-	hasLed     atomic.Bool  // a Barrier has succeeded
-	stopping   atomic.Bool  // Raft takes no more calls
+	hasLed     atomic.Bool // a Barrier has succeeded
+	stopping   atomic.Bool // Raft takes no more calls
+	mutedUntil atomic.Pointer[time.Time]
 	calls      atomic.Int32 // that wait for Raft
 
 	dials  dialContexts
@@ -145,6 +146,7 @@ func (n *Node) runOnce(ctx context.Context, trans raft.Transport) (next *recover
 		n.log.Info("the disk accepts writes again: raft resumes")
 		n.suspension.Set(suspension{})
 	}
+	n.stores.Load().guard.mayAbandon = n.leavesToOthers
 	n.stores.Load().guard.running.Store(true)
 	n.stopping.Store(false)
 	n.raft.Set(r)
@@ -172,8 +174,8 @@ func (n *Node) runOnce(ctx context.Context, trans raft.Transport) (next *recover
 	return next, err
 }
 
-// handOver transfers leadership before Raft ends because of an error on this server. If
-// that fails, the others start an election.
+// handOver transfers leadership because of a problem on this server. If that fails, the others start an
+// election.
 func (n *Node) handOver(ctx context.Context, r *raft.Raft) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
@@ -256,7 +258,7 @@ func (n *Node) watch(ctx context.Context, r *raft.Raft) (*recovery, error) {
 		case <-check.C:
 			check.Reset(beat.Next(checkEvery))
 			if last := r.LastIndex(); last != synced && n.stores.Load().log != nil {
-				if err := n.stores.Load().log.SyncEnd(); err != nil {
+				if err := n.stores.Load().guard.write(n.stores.Load().log.SyncEnd); err != nil {
 					return nil, fmt.Errorf("sync the raft log: %w", failedWrite(err))
 				}
 				synced = last

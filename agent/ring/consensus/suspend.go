@@ -72,7 +72,11 @@ func (n *Node) suspend(cause error, r *raft.Raft, before *ring.Table) {
 // reopen waits until the disk has room, and opens the stores as after a crash: what a failed write
 // has left in memory cannot be trusted. It reports false if ctx ends first.
 func (n *Node) reopen(ctx context.Context) bool {
-	if err := n.stores.Swap(nil).close(); err != nil {
+	old := n.stores.Swap(nil)
+	if !old.awaitAbandoned(ctx) {
+		return false
+	}
+	if err := old.close(); err != nil {
 		n.log.Debug("raft log not closed cleanly", "error", err)
 	}
 	for {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/status"
 )
 
 const (
@@ -20,7 +21,8 @@ const (
 func (a *Agent) admit(ctx context.Context) error {
 	admitted, failing := false, time.Now()
 	for {
-		serves, next := a.Sessions.Serves() && !a.Cluster.Roster.IsBlocked() && !a.Cluster.Gossip.IsCopy(), admitPoll
+		service := a.Status.Service()
+		serves, next := service.Level > status.NoSessions, admitPoll
 		if serves {
 			failing, next = time.Time{}, beat.Next(time.Second)
 		} else if failing.IsZero() {
@@ -31,7 +33,7 @@ func (a *Agent) admit(ctx context.Context) error {
 			a.Services.Hide(!serves)
 			a.Frontend.SetServing(serves)
 			if !serves {
-				a.log.Warn("the instances here get no requests until this agent serves sessions", "reason", a.Cluster.NoSessions())
+				a.log.Warn("the instances here get no requests until this agent serves sessions", "reason", service.Why)
 			}
 		}
 		select {

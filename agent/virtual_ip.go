@@ -14,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/link"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
+	"github.com/rondel-project/rondel/agent/status"
 )
 
 // addVirtualIPs builds the manager of virtual IPs. An agent without any needs it to name the holders.
@@ -55,7 +56,7 @@ func (a *Agent) handOverBeforeClose() (resume func()) {
 func (a *Agent) rank() vip.Rank {
 	self := a.Sessions.View().Table.ByID(a.dir.ID)
 	switch alone := a.Sessions.ServesAlone(); {
-	case !a.Status.TakesRequests(), a.config.Get().Proxy.Closed:
+	case a.Status.Service().Level <= status.Unfit, a.config.Get().Proxy.Closed:
 		return vip.Unfit
 	case alone && a.Cluster.Awaited() != "":
 		return vip.Lacking

@@ -48,7 +48,7 @@ type Sessions interface {
 	SavesOnStop() bool
 	Serves() bool // a new session
 	ServesAlone() bool
-	Withhold(on bool) // keeps it from serving alone
+	Withhold(on bool) // adds or takes back a reason not to serve alone
 	DiskProblem() string
 	Now() time.Duration // of a clock that never goes back
 }
@@ -122,8 +122,10 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 	o.Roster.Set(c.Gossip.Members(), c.Gossip.Pruned())
 	c.setMember(c.Gossip.Self())
 	addr := c.Gossip.Self().RPC().String()
+	prober := &prober{transport: o.Transport, roster: o.Roster, boot: o.Dir.Boot}
+	prober.handleTests(cfg.Node.DataDir)
 	raft, err := consensus.Open(consensus.Config{
-		ID: o.Dir.ID, Dir: o.Dir.Path(datadir.Raft), Log: o.Log, Advertise: addr, Stream: o.Transport.RaftLayer(),
+		ID: o.Dir.ID, Dir: o.Dir.Path(datadir.Raft), Log: o.Log, Advertise: addr, Stream: o.Transport.RaftLayer(), CanWrite: prober.canWrite,
 		Address: func(id member.ID) string {
 			p, _ := o.Roster.Peer(id)
 			return p.Addr
@@ -134,7 +136,7 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 	}
 	c.Control = newControl(controlOptions{
 		Self: o.Dir.ID, Boot: o.Dir.Boot, Addr: addr, Expect: cfg.Join.BootstrapExpect, Cluster: first,
-		Profile: gossip.Profile(cfg.Join.Profile), Raft: raft, Roster: o.Roster, Transport: o.Transport, Sessions: o.Sessions, Log: o.Log,
+		Profile: gossip.Profile(cfg.Join.Profile), Raft: raft, Roster: o.Roster, Transport: o.Transport, Sessions: o.Sessions, prober: prober, Log: o.Log,
 	})
 	o.Transport.OnUnreachable(c.onUnreachable)
 	rpc.Handle(o.Transport, rpc.Settings, func(context.Context, wire.Hello, rpc.None) (memberSettings, error) {
@@ -192,7 +194,7 @@ func (c *Cluster) RunRaft(ctx context.Context) error {
 func (c *Cluster) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	m := &monitor{Cluster: c}
-	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.awaitAdmission, c.followRaft, c.followMembers, c.followTable, c.cacheTable, m.run, m.watchLinks} {
+	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.awaitAdmission, c.followRaft, c.followMembers, c.followVerdicts, c.followTable, c.cacheTable, m.run, m.watchLinks} {
 		group.Go(func() error { return part(ctx) })
 	}
 	return group.Wait()

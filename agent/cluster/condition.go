@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/diskroom"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 const (
@@ -36,11 +38,17 @@ type Condition struct {
 	NoUDP []string `json:",omitempty"`
 	// OnlyUDP lists those of NoTCP that respond to gossip, so they are neither dead nor paused.
 	OnlyUDP []string `json:",omitempty"`
+	// RoundTrips has the time in which the machines of NoTCP and NoUDP accept a connection, if they do.
+	RoundTrips map[string]time.Duration `json:",omitempty"`
+	// NoDescriptors means that it cannot open files or connections.
+	NoDescriptors bool `json:",omitempty"`
 	// Older is the ring.SlotSet of its copies that the table does not count, if it has any.
 	Older []byte `json:",omitempty"`
 	// Voters and Nonvoters are set by the leader, for members that are no Raft servers.
 	Voters    []member.ID `json:",omitempty"`
 	Nonvoters []member.ID `json:",omitempty"`
+	// Sick is set by the leader too.
+	Sick []leader.Sick `json:",omitempty"`
 }
 
 func decodeCondition(b []byte) (c Condition, err error) {
@@ -89,6 +97,7 @@ type monitor struct {
 func (m *monitor) run(ctx context.Context) error {
 	for alone := false; ; {
 		stopping, toggled := m.stopping.Watch()
+		_, judged := m.announced.Watch()
 		if err := m.publish(stopping); err != nil {
 			return err
 		}
@@ -100,6 +109,7 @@ func (m *monitor) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-toggled:
+		case <-judged:
 		case <-time.After(beat.Next(conditionEvery)):
 		}
 	}
@@ -112,18 +122,22 @@ func (m *monitor) watchLinks(ctx context.Context) error {
 			return nil
 		case <-time.After(beat.Next(conditionEvery)):
 		}
-		m.links.probe(neighbours(m.Self, m.Roster.Others()), func(to gossip.Member) (tcp, udp bool) {
-			return m.prober.responds(ctx, to), ctx.Err() == nil && m.Gossip.PingUDP(to) == nil
+		m.links.probe(neighbours(m.Self, m.Roster.Others()), func(to gossip.Member) (r linkResult) {
+			r.tcp, r.udp = m.prober.responds(ctx, to), ctx.Err() == nil && m.Gossip.PingUDP(to) == nil
+			if !r.tcp || !r.udp {
+				r.roundTrip, _ = m.Transport.RoundTrip(ctx, to.RPC().String()) // zero after an error
+			}
+			return r
 		})
-		if m.Roster.IsBlocked() {
-			m.StepDown(ctx) // Raft keeps such a leader, whose own connections work
-		}
 	}
 }
 
 func (m *monitor) publish(stopping bool) error {
 	node := m.config.Get().Node
-	c := Condition{Zone: node.Zone}
+	c := Condition{Zone: node.Zone, NoDescriptors: descriptors.AreUsedUp()}
+	if c.NoDescriptors && !m.Roster.Condition(m.Self).NoDescriptors {
+		m.log.Error("this agent has no file descriptors left: raise the limit (ulimit -n, LimitNOFILE)", "limit", descriptors.Limit())
+	}
 	if stopping {
 		c.Stopping = m.Boot.String()
 	}
@@ -133,13 +147,12 @@ func (m *monitor) publish(stopping bool) error {
 	if c.Disk != "" && m.Roster.Condition(m.Self).Disk == "" {
 		m.log.Error("the data directory cannot be written", "path", node.DataDir, "error", c.Disk)
 	}
-	c.NoTCP, c.NoUDP = m.links.broken()
-	c.OnlyUDP = m.links.onlyUDP()
+	m.links.describe(&c)
 	if older := m.Sessions.OlderCopies(); older != (ring.SlotSet{}) {
 		c.Older = older[:]
 	}
 	if m.Leading() {
-		c.Voters = m.Voters()
+		c.Voters, c.Sick = m.Voters(), m.announced.Get()
 		for _, s := range m.servers() {
 			if !s.Voter {
 				c.Nonvoters = append(c.Nonvoters, s.ID)

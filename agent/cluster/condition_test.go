@@ -1,26 +1,38 @@
 package cluster
 
 import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
+
+// after probes a link, and returns what is published then.
+func (l *links) after(members int, r linkResult) (c Condition) {
+	l.probe(make([]gossip.Member, members), func(gossip.Member) linkResult { return r })
+	l.describe(&c)
+	return c
+}
 
 func TestLinks_udpIsBrokenAlthoughTheMemberFlaps(t *testing.T) {
 	t.Parallel()
 	var l links
-	one := make([]gossip.Member, 1)
+	var c Condition
 	for round := range 2 * udpFailures {
-		l.probe(one[:round%2], func(gossip.Member) (tcp, udp bool) { return true, false })
+		c = l.after(round%2, linkResult{tcp: true, roundTrip: 101 * time.Millisecond})
 	}
-	if tcp, udp := l.broken(); len(tcp) != 0 || len(udp) != 1 {
-		t.Errorf("broken: TCP %v, UDP %v", tcp, udp)
+	if len(c.NoTCP) != 0 || len(c.NoUDP) != 1 || c.RoundTrips[c.NoUDP[0]] != 100*time.Millisecond {
+		t.Errorf("%+v", c)
 	}
-	l.probe(one, func(gossip.Member) (tcp, udp bool) { return true, true })
-	if _, udp := l.broken(); len(udp) != 0 {
-		t.Errorf("broken after a response: %v", udp)
+	if c = l.after(1, linkResult{tcp: true, udp: true}); len(c.NoUDP)+len(c.RoundTrips) != 0 {
+		t.Errorf("after a response: %+v", c)
 	}
 }
 
@@ -28,44 +40,35 @@ func TestLinks_aPausedMemberIsNotBlocked(t *testing.T) {
 	t.Parallel()
 	var l links
 	for round, responds := range []bool{false, false, false, true, true, false} {
-		l.probe(make([]gossip.Member, 1), func(gossip.Member) (tcp, udp bool) { return false, responds })
-		if got := len(l.onlyUDP()) > 0; got != (round >= 4) {
+		if got := len(l.after(1, linkResult{udp: responds}).OnlyUDP) > 0; got != (round >= 4) {
 			t.Errorf("round %d: blocked is %v", round, got)
 		}
 	}
 }
 
-func TestBlocked(t *testing.T) {
+func TestVerdicts_comeFromALeaderThatIsPresent(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		reports []string // of the members a, b, …
-		want    member.ID
-	}{
-		"incoming":        {[]string{"", "a", "a"}, "a"},
-		"both directions": {[]string{"bc", "a", "a"}, "a"},
-		"one link":        {[]string{"b", "a", ""}, ""},
-		"all links":       {[]string{"bc", "ac", "ab"}, ""},
-		"two members":     {[]string{"", "a"}, ""},
-		"one can relay":   {[]string{"", "a", "a", ""}, ""},
-		"all watchers":    {[]string{"", "", "a", "a", "a", "a"}, "a"},
-	} {
-		list := memberList{conditions: map[member.ID]Condition{}}
-		for i, about := range c.reports {
-			var m gossip.Member
-			m.ID, m.Boot, m.Status = member.ID(rune('a'+i)), member.Boot{byte('a' + i)}, member.Alive
-			var said Condition
-			for _, who := range []byte(about) {
-				said.OnlyUDP = append(said.OnlyUDP, member.Boot{who}.String())
-			}
-			list.all, list.conditions[m.ID] = append(list.all, m), said
+	list := memberList{conditions: map[member.ID]Condition{}}
+	for id, status := range map[member.ID]member.Status{"a": member.Alive, "b": member.Alive, "c": member.Failed} {
+		var m gossip.Member
+		m.ID, m.Status = id, status
+		list.all, list.conditions[id] = append(list.all, m), Condition{Voters: []member.ID{id}, Sick: []leader.Sick{{Why: string(id)}}}
+	}
+	for lead, want := range map[member.ID]string{"a": "a", "b": "b", "c": "ab", "": "ab"} {
+		if sick, _ := list.verdictsOf(lead); len(sick) != 1 || !strings.Contains(want, sick[0].Why) {
+			t.Errorf("with the leader %q: %v", lead, sick)
 		}
-		var got member.ID
-		for _, id := range list.blocked() {
-			got += id
-		}
-		if got != c.want {
-			t.Errorf("%s: %q is blocked, want %q", name, got, c.want)
-		}
+	}
+}
+
+func TestAnnounce_fitsACondition(t *testing.T) {
+	t.Parallel()
+	var c Control
+	id := member.IDFromBytes([16]byte{})
+	c.announce(slices.Repeat([]leader.Sick{{ID: id, Boot: member.Boot(bytes.Repeat([]byte{255}, 16)), Why: strings.Repeat("x", 1000), IsOut: true, Hold: time.Hour}}, 50))
+	record, err := json.Marshal(Condition{Sick: c.announced.Get(), Voters: slices.Repeat([]member.ID{id}, 6), Older: make([]byte, 128)})
+	if _, problem := decodeCondition(record); err != nil || problem != nil {
+		t.Error(err, problem)
 	}
 }
 

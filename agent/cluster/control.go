@@ -32,16 +32,17 @@ type controlOptions struct {
 	Roster    *Roster
 	Transport *wire.Transport
 	Sessions  Sessions
+	prober    *prober
 	Log       hclog.Logger
 }
 
 // Control finds the leader, and carries messages between it and this member.
 type Control struct {
-	voters watch.Value[[]member.ID] // see followVoters
+	voters    watch.Value[[]member.ID]   // see followVoters
+	announced watch.Value[[]leader.Sick] // by this agent, when it led last
 
 	controlOptions
 	log       hclog.Logger
-	prober    *prober
 	bootstrap *consensus.Bootstrap
 	leader    *leader.Leader
 
@@ -53,19 +54,19 @@ type Control struct {
 // newControl returns the control of one agent, and registers what it answers to other
 // agents.
 func newControl(o controlOptions) *Control {
-	c := &Control{controlOptions: o, log: o.Log.Named("cluster"), prober: &prober{transport: o.Transport, roster: o.Roster, boot: o.Boot}}
+	c := &Control{controlOptions: o, log: o.Log.Named("cluster")}
 	c.bootstrap = consensus.NewBootstrap(consensus.BootstrapConfig{
 		Node: o.Raft, Log: o.Log, Voters: leader.VoterCount, View: c.bootstrapPeers, Ask: c.prober.askBootstrap,
 		Self: consensus.BootstrapPeer{ID: o.Self, Addr: o.Addr, Expect: o.Expect},
 	})
 	params := leader.Default()
-	if o.Profile == gossip.WAN { // it promises to tolerate pauses
-		params.Frozen, params.Lease = 0, ring.LeaseTime
+	if o.Profile == gossip.WAN { // it promises to tolerate pauses and long round trips
+		params.Frozen, params.Lease, params.TestLimit = 0, ring.LeaseTime, gossip.WANSlow
 	}
 	c.leader = leader.NewLeader(leader.Config{
 		Params: params,
 		Self:   o.Self, Cluster: o.Cluster, Raft: o.Raft, Send: c, Probe: c.prober,
-		Gossip: o.Roster, Servers: raftServers{o.Raft, c.prober}, Log: o.Log, Now: o.Sessions.Now,
+		Gossip: o.Roster, Announce: c.announce, Servers: raftServers{o.Raft, c.prober}, Log: o.Log, Now: o.Sessions.Now,
 	})
 	o.Transport.Handle(rpc.KindControl, c.receive)
 	o.Transport.Handle(rpc.KindRelayed, c.receiveRelayed)

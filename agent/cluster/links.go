@@ -27,7 +27,7 @@ const (
 )
 
 // links records which of the members that gossip shows alive cannot be reached. Gossip alone does
-// not show that: it uses another port, and falls back from UDP to TCP.
+// not show that: it uses another port, and falls back from UDP to TCP. The results only explain faults to operators.
 type links struct {
 	failures watch.Value[map[member.Boot]linkFailures]
 	turn     int
@@ -35,7 +35,16 @@ type links struct {
 
 // linkFailures counts the probes that have failed in a row, and the rounds without the member.
 // onlyUDP counts the failures of TCP after which UDP got a response.
-type linkFailures struct{ tcp, udp, onlyUDP, absent int }
+type linkFailures struct {
+	tcp, udp, onlyUDP, absent int
+	roundTrip                 time.Duration // of the last probe
+}
+
+// linkResult is what one probe has found. roundTrip is that of a plain connection after a failure, or zero.
+type linkResult struct {
+	tcp, udp  bool
+	roundTrip time.Duration
+}
 
 // neighbours returns the members that follow self in the order of ids. It sorts others.
 func neighbours(self member.ID, others []gossip.Member) []gossip.Member {
@@ -45,7 +54,7 @@ func neighbours(self member.ID, others []gossip.Member) []gossip.Member {
 }
 
 // probe tries the members that are new or have failed, and one more in turn.
-func (l *links) probe(members []gossip.Member, try func(gossip.Member) (tcp, udp bool)) {
+func (l *links) probe(members []gossip.Member, try func(gossip.Member) linkResult) {
 	l.turn++
 	counts := make([]linkFailures, len(members))
 	var probing sync.WaitGroup
@@ -55,14 +64,16 @@ func (l *links) probe(members []gossip.Member, try func(gossip.Member) (tcp, udp
 			continue
 		}
 		probing.Go(func() {
-			if tcp, udp := try(m); !tcp {
+			r := try(m)
+			if !r.tcp {
 				counts[i] = linkFailures{tcp: before.tcp + 1, udp: before.udp, onlyUDP: before.onlyUDP}
-				if udp {
+				if r.udp {
 					counts[i].onlyUDP++
 				}
-			} else if !udp {
+			} else if !r.udp {
 				counts[i].udp = before.udp + 1
 			}
+			counts[i].roundTrip = r.roundTrip
 		})
 	}
 	probing.Wait()
@@ -78,19 +89,27 @@ func (l *links) probe(members []gossip.Member, try func(gossip.Member) (tcp, udp
 	l.failures.Set(next)
 }
 
-// broken returns the runs that cannot be reached, sorted.
-func (l *links) broken() (tcp, udp []string) {
+// describe lists the runs that cannot be reached in a Condition.
+func (l *links) describe(c *Condition) {
+	c.RoundTrips = map[string]time.Duration{}
 	for boot, n := range l.failures.Get() {
+		run := boot.String()
 		if n.tcp >= tcpFailures {
-			tcp = append(tcp, boot.String())
+			c.NoTCP = append(c.NoTCP, run)
 		}
 		if n.udp >= udpFailures {
-			udp = append(udp, boot.String())
+			c.NoUDP = append(c.NoUDP, run)
+		}
+		if n.onlyUDP >= tcpFailures {
+			c.OnlyUDP = append(c.OnlyUDP, run)
+		}
+		if n.roundTrip > 0 && (n.tcp >= tcpFailures || n.udp >= udpFailures) {
+			c.RoundTrips[run] = n.roundTrip.Round(10 * time.Millisecond) // each change is gossiped
 		}
 	}
-	slices.Sort(tcp)
-	slices.Sort(udp)
-	return tcp, udp
+	slices.Sort(c.NoTCP)
+	slices.Sort(c.NoUDP)
+	slices.Sort(c.OnlyUDP)
 }
 
 // responds reports whether a member responds at the port between agents.

@@ -13,6 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/api"
 )
@@ -141,6 +142,18 @@ func (c *Cluster) AddMetrics(to *telemetry.Sources) {
 		for _, m := range c.Roster.Members() {
 			if m.Status != member.Left {
 				out = append(out, telemetry.Health{Labels: []string{m.Name}, Healthy: m.IsPresent()})
+			}
+		}
+		return out
+	}
+	to.SickMembers = func() map[string]int {
+		out, sick := map[string]int{}, c.Roster.LastVerdicts()
+		for _, m := range c.Roster.Members() {
+			switch {
+			case slices.ContainsFunc(sick, func(s leader.Sick) bool { return s.ID == m.ID }), m.IsPresent() && c.Roster.Condition(m.ID).NoDescriptors:
+				out[m.Name] = 1
+			case m.Status != member.Left:
+				out[m.Name] = 0
 			}
 		}
 		return out

@@ -31,6 +31,7 @@ type memberList struct {
 	pruned map[member.ID]member.Boot // made to leave, and not in all any more
 
 	conditions map[member.ID]Condition
+	sick       []leader.Sick // see followVerdicts
 }
 
 // NewRoster returns the roster of one agent, which knows no member yet.
@@ -64,7 +65,7 @@ func (r *Roster) Set(list []gossip.Member, pruned map[member.ID]member.Boot) {
 		byID[m.ID] = m
 	}
 	r.latest.Update(func(old memberList) memberList {
-		return memberList{index: old.index + 1, all: list, byID: byID, pruned: pruned, conditions: old.conditions}
+		return memberList{index: old.index + 1, all: list, byID: byID, pruned: pruned, conditions: old.conditions, sick: old.sick}
 	})
 }
 
@@ -123,7 +124,6 @@ func (r *Roster) WatchIndex() (uint64, <-chan struct{}) {
 func (r *Roster) Watch() ([]leader.GossipMember, <-chan struct{}) {
 	list, changed := r.latest.Watch()
 	seen := make([]leader.GossipMember, 0, len(list.all))
-	blocked := list.blocked()
 	for _, m := range list.all {
 		condition, known := list.conditions[m.ID]
 		seen = append(seen, leader.GossipMember{
@@ -131,7 +131,6 @@ func (r *Roster) Watch() ([]leader.GossipMember, <-chan struct{}) {
 			Status:    m.Status,
 			Protocols: m.Protocols,
 			Zone:      condition.Zone, ZoneKnown: known, DiskFailed: condition.Disk != "",
-			Blocked: slices.Contains(blocked, m.ID),
 		})
 	}
 	for id, boot := range list.pruned {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,10 +32,6 @@ func (c *Cluster) ReachesAll() bool { return len(survival{c}.absent()) == 0 }
 func (c *Cluster) NoSessions() string {
 	if why := c.Unadmitted(); why != "" {
 		return why
-	}
-	if c.Roster.IsBlocked() {
-		self, _ := c.Roster.Peer(c.Self)
-		return "the other members cannot reach this agent at " + self.Addr + " (TCP): check its firewall"
 	}
 	if c.Sessions.Serves() {
 		return ""
@@ -74,7 +71,7 @@ func (c *Cluster) Awaited() string {
 	if f := c.Sessions.Figures(); f.Alone {
 		return "this agent has restarted without a leader and serves sessions alone" + survival{c}.recoveryAdvice()
 	} else if n := c.Sessions.AwaitedSlots(); f.Detached && n > 0 {
-		return fmt.Sprintf("this agent has no leader, and reaches no replica of %d of %d slots: check its network to %s", n, ring.Slots, strings.Join(survival{c}.absent(), ", "))
+		return fmt.Sprintf("this agent has no leader, and reaches no replica of %d of %d slots: check its network to %s", n, ring.Slots, cmp.Or(strings.Join(survival{c}.absent(), ", "), "the other members"))
 	}
 	t, stalled := c.Sessions.View().Table, 0
 	var names []string

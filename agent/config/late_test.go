@@ -45,7 +45,7 @@ func loadOn(t *testing.T, h Host, former, options string) (Loaded, error) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer d.Close()
+		defer func() { _ = d.Close() }()
 		draft := ring.NewDraft(&ring.Table{})
 		draft.First([16]byte{1}, ring.Settings{Replicas: 2, MinCopies: 2, ReapAfter: 1}, []ring.Key{{ID: 1}}, []ring.Candidacy{{ID: d.ID, Name: "web3", Addr: former + ":8702", Boot: d.Boot, Weight: 1}})
 		table, err := (&ring.Table{}).Apply(draft.Change(), 5)

@@ -60,14 +60,14 @@ func (f *Frontend) OnlyService() string {
 	return f.fallback.service
 }
 
-// Problems says why no request reaches a service, if that is so.
-func (f *Frontend) Problems() []string {
+// Problem says why no request reaches a service, if that is so.
+func (f *Frontend) Problem() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fallback.ambiguous && f.fallback.service == "" {
-		return []string{"all requests get 404: several services are registered, and no route is configured"}
+		return "all requests get 404: several services are registered, and no route is configured"
 	}
-	return nil
+	return ""
 }
 
 // maxOpenDelay is how long the proxy's ports may queue connections while this agent

@@ -44,6 +44,7 @@ type Members interface {
 	Targets() []rpc.Target   // the same
 	Peer(member.ID) (wire.Peer, bool)
 	Failed() map[member.ID]bool
+	KeptOut() map[member.ID]bool // for being sick
 	WatchIndex() (uint64, <-chan struct{})
 }
 

@@ -21,7 +21,7 @@ import (
 func (f *Frontend) Follow(ctx context.Context) error {
 	var table tableFeed
 	var latest *catalog.Snapshot
-	var draining, failed map[member.ID]bool
+	var states memberStates
 	var addresses map[member.ID]route.MemberAddress
 	var ready, served, hasServed, hasTable bool
 	restarting := restarts{self: f.self, began: time.Now(), awaited: map[proxy.Place]restart{}}
@@ -37,16 +37,16 @@ func (f *Frontend) Follow(ctx context.Context) error {
 			addresses = a
 			f.proxy.SetMemberAddresses(f.self, a)
 		}
-		s, d, dead := f.catalog.Snapshot(), drainingMembers(view.Table), f.members.Failed()
+		s, now := f.catalog.Snapshot(), memberStates{drainingMembers(view.Table), f.members.Failed(), f.members.KeptOut()}
 		hasServed = hasServed || serving
 		away := f.awayFrom(s, !hasServed)
-		restarting.note(away, f.members, d, time.Now())
+		restarting.note(away, f.members, now.draining, time.Now())
 		f.proxy.SetWaits(restarting.waits(s, view.Table)) // before instances go
-		if s != latest || serving != served || hasTable == view.Keys.Empty() || !maps.Equal(d, draining) || !maps.Equal(dead, failed) {
-			latest, draining, failed, served, hasTable = s, d, dead, serving, !view.Keys.Empty()
-			f.tunnels.Retire(failed)
+		if s != latest || serving != served || hasTable == view.Keys.Empty() || !now.equal(states) {
+			latest, states, served, hasTable = s, now, serving, !view.Keys.Empty()
+			f.tunnels.Retire(states.failed)
 			// Without a table, no instance would get a session id.
-			f.setInstances(s, draining, failed, func(m member.ID) bool { return !hasTable || m == f.self && !serving })
+			f.setInstances(s, states, func(m member.ID) bool { return !hasTable || m == f.self && !serving })
 		}
 		if len(restarting.awaited) > 0 {
 			restarting.forget(s, away, time.Now())
@@ -68,6 +68,13 @@ func (f *Frontend) Follow(ctx context.Context) error {
 	}
 }
 
+// memberStates are the members whose instances get fewer requests, or none.
+type memberStates struct{ draining, failed, sick map[member.ID]bool }
+
+func (s memberStates) equal(o memberStates) bool {
+	return maps.Equal(s.draining, o.draining) && maps.Equal(s.failed, o.failed) && maps.Equal(s.sick, o.sick)
+}
+
 // drainingMembers returns the members that take no new sessions, and so no new
 // clients.
 func drainingMembers(t *ring.Table) map[member.ID]bool {
@@ -80,12 +87,12 @@ func drainingMembers(t *ring.Table) map[member.ID]bool {
 	return out
 }
 
-func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member.ID]bool, barred func(member.ID) bool) {
+func (f *Frontend) setInstances(s *catalog.Snapshot, states memberStates, barred func(member.ID) bool) {
 	var list []balance.Info
 	services := s.Services()
 	for _, svc := range services {
-		instances := s.Instances(svc.Name)
-		drains := drainsWithMember(instances, draining)
+		instances := avoidSick(s.Instances(svc.Name), states.sick, barred)
+		drains := drainsWithMember(instances, states.draining)
 		noneHealthy := !slices.ContainsFunc(instances, func(i catalog.Instance) bool { return i.Health != catalog.Critical && !i.Moved && !barred(i.Member) })
 		for _, i := range instances {
 			takenOut := i.Maintenance || i.Moved
@@ -96,12 +103,30 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member
 				LastResort: noneHealthy && i.FailsOnlyProbes(),
 				Local:      i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
 				IP: i.IP, AddressID: i.AddressID, FormerID: formerID(i), Replica: f.replicaOf(i),
-				Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
+				Dead: states.failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
 			})
 		}
 	}
 	f.proxy.SetInstances(list)
 	f.chooseFallback(services)
+}
+
+// avoidSick returns a service's instances, with those of sick members as failed. If no other one could take the
+// requests, it leaves them as they are.
+func avoidSick(instances []catalog.Instance, sick map[member.ID]bool, barred func(member.ID) bool) []catalog.Instance {
+	isSound := func(i catalog.Instance) bool {
+		return !sick[i.Member] && !barred(i.Member) && i.Health != catalog.Critical && !i.Maintenance && !i.Moved && !i.Draining && i.Weight > 0
+	}
+	if len(sick) == 0 || !slices.ContainsFunc(instances, isSound) {
+		return instances
+	}
+	instances = slices.Clone(instances)
+	for k := range instances {
+		if i := &instances[k]; sick[i.Member] && i.Health != catalog.Critical {
+			i.Health, i.Reason = catalog.Critical, "its member "+i.MemberName+" is sick"
+		}
+	}
+	return instances
 }
 
 // formerID returns the id of the registration whose clients an address of its host name has taken over, or "".
@@ -180,9 +205,9 @@ func (f *Frontend) Instances() []api.CatalogInstance {
 		faults[fault.Subject] = fault.What
 	}
 	var out []api.CatalogInstance
-	s := f.catalog.Snapshot()
+	s, sick := f.catalog.Snapshot(), f.members.KeptOut()
 	for _, svc := range s.Services() {
-		for _, i := range s.Instances(svc.Name) {
+		for _, i := range avoidSick(s.Instances(svc.Name), sick, func(member.ID) bool { return false }) {
 			n := counts[key{i.Member, i.ID}]
 			if i.ID == i.AddressID { // one of several
 				i.Address = i.IP.String()

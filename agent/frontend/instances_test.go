@@ -45,3 +45,27 @@ func TestDrainsWithMember(t *testing.T) {
 		}
 	}
 }
+
+func TestAvoidSick_leavesAServiceItsLastInstance(t *testing.T) {
+	t.Parallel()
+	sound := catalog.Instance{Member: "m2", Weight: 100, Health: catalog.Passing}
+	for name, c := range map[string]struct {
+		change func(*catalog.Instance)
+		avoids bool
+	}{
+		"another is healthy":      {func(*catalog.Instance) {}, true},
+		"a backup is healthy":     {func(i *catalog.Instance) { i.Backup = true }, true},
+		"the other fails":         {func(i *catalog.Instance) { i.Health = catalog.Critical }, false},
+		"the other is taken out":  {func(i *catalog.Instance) { i.Maintenance = true }, false},
+		"the other is beside it":  {func(i *catalog.Instance) { i.Member = "m1" }, false},
+		"the other's agent waits": {func(i *catalog.Instance) { i.Member = "barred" }, false},
+	} {
+		list := []catalog.Instance{sound, sound}
+		list[0].Member = "m1"
+		c.change(&list[1])
+		got := avoidSick(list, map[member.ID]bool{"m1": true}, func(m member.ID) bool { return m == "barred" })
+		if avoids := got[0].Health == catalog.Critical; avoids != c.avoids || list[0].Health != catalog.Passing {
+			t.Errorf("%s: avoided is %v, and the catalog has %v", name, avoids, list[0].Health)
+		}
+	}
+}

@@ -97,8 +97,8 @@ func TestStores_storeIsAway(t *testing.T) {
 				if a := m.Get("/v1/health/agent"); a.Status != 503 || !strings.Contains(string(a.Raw), "the store of sessions") {
 					t.Errorf("the agent's health without the store: %v", a)
 				}
-				if a := m.Get("/v1/health/agent?serving"); a.Status != 503 || !m.Status.TakesRequests() {
-					t.Errorf("serving without the store: %v; fit for a virtual IP: %v", a, m.Status.TakesRequests())
+				if a := m.Get("/v1/health/agent?serving"); a.Status != 503 || m.Status.Service().Why != "" {
+					t.Errorf("serving without the store: %v; fit for a virtual IP: %v", a, m.Status.Service())
 				}
 				if fault == backendtest.Fail {
 					if a := m.Get("/v1/sessions"); a.Status != 503 {

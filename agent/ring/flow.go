@@ -165,16 +165,23 @@ func (d *Draft) Shrink(seen *Observed) {
 	}
 }
 
-// DropSlow removes a member from the in-sync sets of another's slots, because it delays their
-// writes (rule L11).
-func (d *Draft) DropSlow(owner, slow member.Number) {
-	if owner == slow {
-		return
-	}
+// DropSlow removes a member from the in-sync sets of another's slots, because it delays their writes (rule L11). It
+// reports whether there were any. An owner that lacks one replica and finds the last one slow too is probably the slow
+// one itself. So that replica stays, unless it is known to be sick.
+func (d *Draft) DropSlow(owner, slow member.Number, isSick bool) (dropped bool) {
 	for h := range Slot(Slots) {
 		s := &d.t.Slots[h]
-		if _, in := s.InSyncBoot(slow); s.Owner == owner && in && len(s.InSync) > 1 {
+		if _, in := s.InSyncBoot(slow); s.Owner != owner || !in || owner == slow {
+			continue
+		}
+		isMissing := func(num member.Number) bool {
+			m := d.member(num)
+			return m.State == Up && !s.InSyncHas(m.Incarnation())
+		}
+		if len(s.InSync) > 2 || isSick || d.t.Settings.Replicas < 2 || !slices.ContainsFunc(d.want(h), isMissing) {
 			d.setInSync(h, slices.DeleteFunc(slices.Clone(s.InSync), func(x Incarnation) bool { return x.Num == slow }))
+			dropped = true
 		}
 	}
+	return dropped
 }

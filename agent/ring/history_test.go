@@ -76,7 +76,7 @@ func runHistory(rt *rapid.T, n int) {
 			drained[i] = !drained[i]
 			_ = d.Drain(num, drained[i])
 		case "slow":
-			d.DropSlow(num, w.num(1+i%8))
+			d.DropSlow(num, w.num(1+i%8), true)
 		case "reset":
 			for h := range Slot(Slots) {
 				d.Reset(h)

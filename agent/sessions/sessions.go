@@ -13,6 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/internal/membudget"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -66,9 +67,13 @@ func New(o Options) (*Sessions, error) {
 	if err := s.openStore(); err != nil {
 		return nil, err
 	}
+	params := replica.DefaultParams(o.Config.Session.TTL)
+	if gossip.Profile(o.Config.Join.Profile) == gossip.WAN { // distance is no sickness
+		params.Slow = gossip.WANSlow
+	}
 	engineOptions := engine.Options{
 		Config: replica.Config{
-			ID: o.Dir.ID, Boot: o.Dir.Boot, Params: replica.DefaultParams(o.Config.Session.TTL), Defaults: defaults(o.Config),
+			ID: o.Dir.ID, Boot: o.Dir.Boot, Params: params, Defaults: defaults(o.Config),
 			Seed: uint64(time.Now().UnixNano()), Run: o.Commands, RunBatch: o.Batches,
 		},
 		Backend: s.Backend, Link: &link{transport: o.Transport, requests: s.requests}, Clock: o.Clock,

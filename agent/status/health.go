@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/cluster"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/status/verdict"
@@ -30,12 +31,13 @@ func (s *Status) evaluate(silent []member.Boot) verdict.Verdict {
 	}
 	if c.IsReturning() && c.AwaitsSaved() == "" { // the others only seem to be gone
 		joining := verdict.Finding{Check: verdict.Members, Text: "this agent has just started, and is joining its cluster"}
-		if !s.TakesRequests() {
+		if s.Service().Level <= Unfit {
 			joining.Check = verdict.Serving
 		}
 		return verdict.Verdict{joining}
 	}
 	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings(), Removal: c}
+	f.Sick, f.TooFar = c.Roster.LastVerdicts(), gossip.Profile(c.Config().Join.Profile).TooFar
 	if t.Epoch > 0 {
 		f.Own = append(f.Own, s.userFindings()...)
 	}
@@ -45,7 +47,7 @@ func (s *Status) evaluate(silent []member.Boot) verdict.Verdict {
 			f.Present = append(f.Present, verdict.Member{
 				ID: m.ID, Boot: m.Boot, Name: m.Name, TCP: m.RPC().String(), UDP: m.Gossip().String(),
 				Zone: said.Zone, Disk: said.Disk, NoTCP: said.NoTCP, NoUDP: said.NoUDP, Stopping: said.Stopping == m.Boot.String(),
-				OnlyUDP: said.OnlyUDP, Silent: slices.Contains(silent, m.Boot),
+				OnlyUDP: said.OnlyUDP, RoundTrips: said.RoundTrips, NoDescriptors: said.NoDescriptors, Silent: slices.Contains(silent, m.Boot),
 			})
 		}
 	}
@@ -64,9 +66,7 @@ func (s *Status) ownFindings() (out []verdict.Finding) {
 		}
 	}
 	backend := s.backendProblem()
-	for _, why := range s.unserving(backend) {
-		add(verdict.Finding{Check: verdict.Serving, Text: why})
-	}
+	add(verdict.Finding{Check: verdict.Serving, Text: s.service(backend).Why})
 	awaited, advice := cluster.CutAdvice(s.Cluster.Awaited())
 	add(verdict.Finding{Check: verdict.Members, Text: awaited, Advice: advice})
 	if s.Sessions.View().Self.Num != 0 { // else the settings may be outdated

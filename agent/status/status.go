@@ -49,40 +49,6 @@ func (s *Status) Self() api.Self {
 	return out
 }
 
-// Unserving implements httpapi.Process.
-func (s *Status) Unserving() []string { return s.unserving(s.backendProblem()) }
-
-// TakesRequests is whether this agent serves, apart from what all members lack alike: a store, or the
-// keys of an absent member. An agent that leaves or stops still does. It does not block.
-func (s *Status) TakesRequests() bool {
-	return s.Cluster.NoSessions() == "" && len(s.Frontend.Problems()) == 0
-}
-
-// unserving returns this agent's most urgent problems.
-func (s *Status) unserving(backendProblem string) []string {
-	switch state := s.Lifecycle.State(); {
-	case state >= lifecycle.Stopping:
-		return []string{"this agent is stopping"}
-	case state >= lifecycle.Leaving:
-		return []string{"this agent is leaving the cluster"}
-	}
-	if why := s.Cluster.NoSessions(); why != "" {
-		return []string{why}
-	}
-	if backendProblem != "" {
-		return []string{"new visitors get no session until the store of sessions accepts writes"}
-	}
-	if s.Redis != nil && !s.Sessions.ServesKeys() {
-		if why := s.Cluster.Awaited(); why != "" {
-			return []string{why}
-		}
-	}
-	if s.Frontend.IsFull() {
-		return []string{"new visitors wait: the proxy has reached proxy.limits.connections"}
-	}
-	return s.Frontend.Problems()
-}
-
 // Leave implements httpapi.Process. It goes on when the client that has asked for it
 // disconnects.
 func (s *Status) Leave(ctx context.Context, force bool) error {

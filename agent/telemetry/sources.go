@@ -49,6 +49,8 @@ type Sources struct {
 	RingEpoch   func() uint64
 	// Members returns how many members there are in each status.
 	Members func() map[string]int
+	// SickMembers returns 1 for each member that is sick, and 0 for the others.
+	SickMembers func() map[string]int
 	// MemberHealth returns all members that have not left, by name; InstanceHealth all instances
 	// that are not in maintenance, by service, id and member.
 	MemberHealth, InstanceHealth func() []Health
@@ -147,6 +149,7 @@ func (l *collectorList) addCluster(s *Sources) {
 	l.counts("rondel_gossip_members", "Members by status, as seen by this agent.", "status", s.Members)
 	l.health("rondel_health", "1 while this check of `rondel health` passes at this agent, else 0.", s.Checks, "check")
 	l.health("rondel_member_up", "1 while the member responds to gossip, 0 while it has failed.", s.MemberHealth, "member")
+	l.counts("rondel_member_sick", "1 while the member runs but cannot do its work, else 0.", "member", s.SickMembers)
 	l.health("rondel_instance_healthy", "1 while the instance passes its checks, else 0. Absent during maintenance.", s.InstanceHealth, "service", "id", "member")
 	l.faults(s.Faults)
 	if s.Limits != nil {

@@ -9,6 +9,12 @@ groups:
         annotations:
           summary: "{{ $labels.member }} does not respond. Other machines serve its users."
 
+      - alert: RondelMemberSick
+        expr: max by (member) (rondel_member_sick) == 1
+        for: 30s
+        annotations:
+          summary: "{{ $labels.member }} runs, but does not finish its work. `rondel health` shows the evidence."
+
       - alert: RondelInstanceDown
         expr: (max by (service, id, member) (rondel_instance_healthy) == 0) unless on (member) (max by (member) (rondel_member_up) == 0)
         for: 30s

@@ -109,9 +109,9 @@ func TestNetwork_portBlockedAtTheLeader(t *testing.T) {
 	})
 	blocked := hosts[n-1]
 	must(t, blocked.IP("rule add"+dropTCP))
-	says(t, on(blocked, "health", "-serving"), 1, "cannot reach this agent at "+blocked.Addr+":8702")
+	says(t, on(blocked, "health", "-serving"), 1, "does not respond to a test at "+blocked.Addr+":8702")
 	for _, i := range []int{n % 3, (n + 1) % 3} {
-		says(t, on(hosts[i], "health"), 1, fmt.Sprintf("web%d is alive, and not up in the ring", n))
+		says(t, on(hosts[i], "health"), 1, fmt.Sprintf("web%d is sick, and the leader keeps it out of service", n))
 		serves(hosts[i])
 	}
 	must(t, blocked.IP("rule delete"+dropTCP))

@@ -73,6 +73,10 @@ func (s *State) isStarting(name string) bool {
 	return slices.ContainsFunc(s.Verdict, func(f verdict.Finding) bool { return f.Starting == name })
 }
 
+func (s *State) isSick(name string) bool {
+	return slices.ContainsFunc(s.Verdict, func(f verdict.Finding) bool { return f.Sick == name })
+}
+
 // withFailures returns the members with one status for all that the overview says. A member is "failed" as soon as
 // any part knows that, since gossip is the last to find out. It is "stopped" if it had been drained before.
 func withFailures(s State) []api.Member {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
@@ -49,7 +50,7 @@ func memberEvents(old, now *State) (out []event) {
 		case !known && m.Status == "alive":
 			say(passing, "%s has joined", m.Name)
 		case !known, was.Status == m.Status: // one that this agent has never seen alive has not stopped just now
-		case m.Status == "failed":
+		case m.Status == "failed" && !now.isSick(m.Name):
 			say(critical, "%s stopped responding", m.Name)
 		case m.Status == "stopped" && was.Status != "failed":
 			say(passing, "%s has stopped; it had been drained", m.Name)
@@ -57,6 +58,9 @@ func memberEvents(old, now *State) (out []event) {
 			say(passing, "%s has left the cluster", m.Name)
 		case m.Status == "alive":
 			say(passing, "%s is back", m.Name)
+		}
+		if now.isSick(m.Name) && !old.isSick(m.Name) { // the table may have been faster than the verdict
+			out = append(out, event{kind: "member", level: critical, text: m.Name + " is sick", replaces: m.Name + " stopped responding"})
 		}
 		if known && was.Draining != m.Draining {
 			if m.Draining {
@@ -101,9 +105,9 @@ func ringEvents(old, now *api.RingInfo) (out []event) {
 		}
 	}
 	if len(lost)+len(gave) > 0 && len(got) > 0 {
-		text := fmt.Sprintf("Sessions moved from %s to %s", verdict.List(gave), verdict.List(got))
+		text := fmt.Sprintf("Sessions moved from %s to %s", member.List(gave), member.List(got))
 		if len(lost) > 0 {
-			text = fmt.Sprintf("%s took over sessions of %s", verdict.List(got), verdict.List(lost))
+			text = fmt.Sprintf("%s took over sessions of %s", member.List(got), member.List(lost))
 		}
 		out = append(out, event{kind: "ring", level: passing, text: text, replaces: text})
 	}
@@ -112,7 +116,7 @@ func ringEvents(old, now *api.RingInfo) (out []event) {
 		for _, m := range r.Missing {
 			members = append(members, m.Member)
 		}
-		return verdict.List(members)
+		return member.List(members)
 	}
 	const lack = "Sessions lack their copy at "
 	switch was, is := missing(old), missing(now); {
@@ -254,6 +258,9 @@ func headline(s *State, left time.Duration) api.Summary {
 	switch {
 	case worst.IsCritical():
 		return s.announce(worst, critical)
+	case worst.Sick != "":
+		problem, _, _ := strings.Cut(worst.String(), ": ") // the evidence is among the warnings
+		return api.Summary{Level: warning, Headline: problem, Detail: copies + "."}
 	case worst.Check == verdict.Members && (worst.Tolerable || len(worst.Failed) > 0):
 		return api.Summary{Level: warning, Headline: worst.Text, Detail: "Other machines serve " + either(len(failed) == 1, "its", "their") + " users. " + copies + "."}
 	case worst.Check != "" && worst.Check != verdict.Copies:
@@ -326,6 +333,8 @@ func remarks(s *State) map[string]string {
 	out := map[string]string{}
 	for _, m := range s.Members {
 		switch list := notes[m.Name]; {
+		case s.isSick(m.Name):
+			out[m.Name] = "sick"
 		case m.Status == "failed":
 			out[m.Name] = "does not respond"
 		case m.Status == "stopped":

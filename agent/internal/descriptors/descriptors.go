@@ -3,6 +3,7 @@ package descriptors
 import (
 	"errors"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -53,6 +54,15 @@ func numberOf(nc net.Conn) (number int) {
 		}
 	}
 	return number
+}
+
+// AreUsedUp reports whether this process cannot open another file or connection.
+func AreUsedUp() bool {
+	f, err := os.Open(os.DevNull)
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
 // ErrScarce means that the remaining descriptors are reserved for other purposes.

@@ -27,6 +27,17 @@ func Check(dir string) error {
 	return errors.Unwrap(err) // without the name of that file
 }
 
+// Sync writes a small file in the directory through to the disk, and removes it. It blocks while the disk hangs.
+func Sync(dir string) error {
+	path := filepath.Join(dir, "sync-test")
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write([]byte{0})
+	return errors.Join(err, f.Sync(), f.Close(), os.Remove(path))
+}
+
 // fewInodes is the number of free inodes below which Free reports no space.
 const fewInodes = 256
 

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	Local Profile = "local" // one machine: as lan
 )
 
+// WANSlow is how long a member may take to acknowledge a write with the profile WAN: twice its longest round trip.
+const WANSlow = 800 * time.Millisecond
+
 // timings are what differs between profiles.
 type timings struct {
 	probeInterval, probeTimeout time.Duration
@@ -33,6 +37,20 @@ func (p Profile) timings() (timings, error) {
 		return timings{time.Second, 400 * time.Millisecond, 200 * time.Millisecond, 10 * time.Second}, nil
 	}
 	return timings{}, fmt.Errorf("unknown gossip profile %q: use lan, wan or local", string(p))
+}
+
+// TooFar explains that a round trip between two members is why the probes of this profile fail. It returns "" if it is not.
+func (p Profile) TooFar(from, to string, roundTrip time.Duration) (problem, advice string) {
+	t, err := p.timings()
+	if err != nil || roundTrip < t.probeTimeout*3/4 {
+		return "", ""
+	}
+	advice = `set profile = "wan" on all agents`
+	if wan, _ := WAN.timings(); p == WAN || roundTrip > wan.probeTimeout {
+		advice = "that is too long for any profile, so check the link's bandwidth, load and distance"
+	}
+	return fmt.Sprintf("a round trip from %s to %s takes %d ms, and the profile %q waits only %d ms",
+		from, to, roundTrip.Milliseconds(), cmp.Or(p, LAN), t.probeTimeout.Milliseconds()), advice
 }
 
 const (

@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 )
 
@@ -26,4 +27,15 @@ func CompareNames(a, b string) int {
 		x, y = restX, restY
 	}
 	return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(a, b))
+}
+
+// List joins names: "a, b and c", "a, b and 9 others".
+func List(names []string) string {
+	if len(names) > 4 {
+		names = []string{names[0], names[1], fmt.Sprintf("%d others", len(names)-2)}
+	}
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }

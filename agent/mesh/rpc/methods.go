@@ -43,4 +43,5 @@ const (
 	PublicPorts     // where the callee's proxy listens
 	CountRequest    // for a rate limit that holds for the cluster
 	Drops           // how many sessions the callee has flushed or evicted
+	TestWork        // whether the callee's link and disk finish work promptly
 )

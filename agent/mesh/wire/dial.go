@@ -16,6 +16,28 @@ const (
 	unackedTimeout = 1500 * time.Millisecond
 )
 
+// RoundTrip returns how long the machine at an address takes to accept a connection. That needs neither its agent
+// nor large packets.
+func (t *Transport) RoundTrip(ctx context.Context, addr string) (shortest time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, t.opts.DialTimeout)
+	defer cancel()
+	for range 3 { // a lost packet makes one attempt slow
+		began := time.Now()
+		conn, err := t.opts.Dial(ctx, addr)
+		if err != nil && shortest == 0 {
+			return 0, err
+		}
+		if err != nil {
+			break
+		}
+		if took := max(time.Since(began), 1); shortest == 0 || took < shortest {
+			shortest = took
+		}
+		_ = conn.Close() // nothing was sent
+	}
+	return shortest, nil
+}
+
 // dialTCP connects, with further attempts beside those that have no response yet.
 func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)

@@ -31,6 +31,11 @@ type Core struct {
 
 	leases leases
 
+	trouble      trouble
+	announced    []Sick
+	hasAnnounced bool
+	resigned     time.Duration
+
 	settlement settlement
 	requests   requests
 	inFlight   *ring.Change // proposed, without an outcome yet
@@ -64,6 +69,8 @@ type run struct {
 	incarnation ring.Incarnation
 	added       time.Duration // when this agent first saw it in the table
 	heard       time.Duration // when its last message came
+	asked       time.Duration // when its last Renew came
+	reached     time.Duration // when it last answered a probe
 	idle        bool          // it asks less often for its lease
 	renew       *ring.Renew   // arrived since the last quorum round started
 	leaseEnd    time.Duration // its last lease is over by then
@@ -74,11 +81,11 @@ type run struct {
 	sent        ring.Epoch    // of the newest table sent to it
 	sentAt      time.Duration
 	evidence
-	proof    proof
-	isolated time.Duration // since when L2b holds; never: does not
-	downAt   time.Duration
-	rejoin   time.Duration // not before this
-	report   report
+	sickness
+	proof      proof
+	downAt     time.Duration
+	complaints []complaint
+	dropped    []drop // from its slots, within Params.SlowHold
 }
 
 // stored is what a run last reported about its disk.
@@ -106,7 +113,7 @@ func New(o Options) *Core {
 		p: o.Params, self: o.Self, term: o.Term, elected: o.Elected, cluster: o.Cluster,
 		runs: make(map[member.Number]*run), stores: make(map[member.ID]stored),
 		conflicts: make(map[member.Boot]bool), retired: make(map[member.Boot]bool), answered: make(map[member.Boot]bool),
-		planned: never, resumed: o.Elected, dirty: true,
+		planned: never, resigned: never, stepped: o.Elected, resumed: o.Elected, dirty: true,
 	}
 	c.leases.started = never
 	for h := range c.slots.since {
@@ -114,6 +121,7 @@ func New(o Options) *Core {
 	}
 	c.table = &ring.Table{}
 	c.adopt(o.Elected, o.Table)
+	c.inheritHolds(o.Elected, o.Sick)
 	return c
 }
 
@@ -125,7 +133,7 @@ func (c *Core) Busy() bool { return c.inFlight != nil }
 
 // IsIdle reports whether no change is due or on its way, and all members ask for their leases.
 func (c *Core) IsIdle(now time.Duration) bool {
-	if c.inFlight != nil || c.dirty || c.hasDeadCopy || c.leases.partial || c.anyReport(now) {
+	if c.inFlight != nil || c.dirty || c.hasDeadCopy || c.leases.partial || c.anyComplaint() {
 		return false
 	}
 	return !slices.ContainsFunc(c.table.Members, func(m ring.Member) bool { return m.State != ring.Down && c.isSuspect(now, &m) })
@@ -136,7 +144,10 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 	c.out = nil
 	unwatchAfterPause(c.runs, now-c.stepped, &c.p)
 	if now-c.stepped > c.p.Heard { // it was paused, or has waited for the barrier, and could hear nobody
-		c.leases.asked, c.resumed = now, now
+		c.resumed = now
+		for _, r := range c.runs {
+			r.complaints = nil
+		}
 	}
 	c.stepped = now
 	switch ev := ev.(type) {
@@ -163,6 +174,8 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 		c.onProbed(now, ev)
 	case ProbedVia:
 		c.onProbedVia(now, ev)
+	case Tested:
+		c.onTested(now, ev)
 	case Verified:
 		c.onVerified(now, ev)
 	case Proposed:
@@ -170,15 +183,19 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 	case Committed:
 		c.adopt(now, ev.Table)
 		c.publish(now)
-	case Tick:
-		c.urgent = c.urgent || c.dirty || !c.settled && now >= c.planned+c.p.Replan || len(c.failures(now)) > 0
+		c.urgent = true
 	}
 	if _, ok := ev.(Renewed); ok && !c.urgent { // there are many, and the next tick does the rest
 		c.verify(now)
 		return c.out
 	}
 	c.probeSuspects(now)
-	c.updateIsolated(now)
+	if _, isTick := ev.(Tick); isTick || c.urgent {
+		c.judge(now)
+		c.testSick(now)
+		c.announce(now)
+		c.urgent = c.urgent || c.dirty || !c.settled && now >= c.planned+c.p.Replan || len(c.failures(now)) > 0
+	}
 	c.verify(now)
 	if c.urgent && c.inFlight == nil {
 		c.plan(now)
@@ -197,8 +214,8 @@ func (c *Core) run(num member.Number) *run {
 	r := c.runs[num]
 	if r == nil || r.incarnation != m.Incarnation() {
 		r = &run{
-			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, leaseEnd: never, stampAt: never, isolated: never,
-			added: c.stepped, downAt: never, rejoin: never, evidence: noEvidence(), report: report{at: never},
+			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, leaseEnd: never, stampAt: never, asked: never, reached: never,
+			added: c.stepped, downAt: never, evidence: noEvidence(), sickness: noSickness(),
 		}
 		c.runs[num] = r
 	}
@@ -270,10 +287,12 @@ func (c *Core) adopt(now time.Duration, t *ring.Table) {
 		delete(c.answered, m.Boot) // once replaced, it would have to answer again
 		r := c.run(m.Num)
 		switch {
-		case m.State != ring.Down:
+		case m.State != ring.Down && r.downAt != never:
 			r.downAt = never
-		case r.downAt == never:
+			r.endHold(now)
+		case m.State == ring.Down && r.downAt == never:
 			r.downAt = now - m.Away // measured by earlier leaders
+			c.beginHold(now, r)
 		}
 	}
 	c.hasDeadCopy = false

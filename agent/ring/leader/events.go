@@ -1,12 +1,14 @@
 package leader
 
 import (
+	"time"
+
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
 // Event is something that happened: Renewed, AddRequested, Reported, StopRequested, CommandReceived,
-// ViewChanged, Refused, Probed, ProbedVia, Verified, Proposed, Committed or Tick.
+// ViewChanged, Refused, Probed, ProbedVia, Tested, Verified, Proposed, Committed or Tick.
 type Event interface{ event() }
 
 // Renewed is a member's request for a lease.
@@ -37,8 +39,6 @@ type GossipMember struct {
 	ZoneKnown bool
 	// DiskFailed means that the member cannot write to its data directory.
 	DiskFailed bool
-	// Blocked means that the member runs, but the others cannot connect to it (rule L2c).
-	Blocked bool
 }
 
 // ViewChanged is the whole member list, whenever it changed and once at the
@@ -76,6 +76,12 @@ type ProbedVia struct {
 	Result Reach
 }
 
+// Tested is the outcome of a Test. Fault tells operators what was too slow, and is "" if the member has passed.
+type Tested struct {
+	Who   ring.Incarnation
+	Fault string
+}
+
 // Verified is the outcome of a Verify.
 type Verified struct {
 	Batch uint64
@@ -105,13 +111,14 @@ func (ViewChanged) event()     {}
 func (Refused) event()         {}
 func (Probed) event()          {}
 func (ProbedVia) event()       {}
+func (Tested) event()          {}
 func (Verified) event()        {}
 func (Proposed) event()        {}
 func (Committed) event()       {}
 func (Tick) event()            {}
 
-// Action is something to be done: Propose, Verify, Send, Probe, ProbeVia, Answer,
-// Resign or Note.
+// Action is something to be done: Propose, Verify, Send, Probe, ProbeVia, Test, Answer,
+// Announce, Resign or Note.
 type Action interface{ action() }
 
 // Propose asks for one entry in the log. Its outcome is a Proposed; until then
@@ -145,6 +152,16 @@ type ProbeVia struct {
 	Who Peer
 }
 
+// Test asks for real work of a member: a call with 16 KiB each way, and with Disk a write to its disk. The outcome is a Tested.
+type Test struct {
+	Who   Peer
+	Disk  bool
+	Limit time.Duration
+}
+
+// Announce tells all members which ones are sick. It replaces the earlier verdicts.
+type Announce struct{ Sick []Sick }
+
 // Answer is the outcome of a command, once that is committed.
 type Answer struct {
 	Op    uint64
@@ -153,8 +170,8 @@ type Answer struct {
 	Err   error      // wraps ErrRefused where the state of the cluster forbids it
 }
 
-// Resign asks for the leadership to be handed to another member.
-type Resign struct{}
+// Resign asks for the leadership to be given up, because this member is sick.
+type Resign struct{ Why string }
 
 // NoteKind says what a Note is about.
 type NoteKind uint8
@@ -165,6 +182,7 @@ const (
 	NoteConflict                     // a member is refused: its name or id is taken
 	NoteReset                        // slots lose their last copy
 	NoteSlow                         // a member leaves the sets of a slow owner's slots
+	NoteSick                         // a member is found sick
 )
 
 // Note is an event to be logged for operators.
@@ -181,6 +199,8 @@ func (Verify) action()   {}
 func (Send) action()     {}
 func (Probe) action()    {}
 func (ProbeVia) action() {}
+func (Test) action()     {}
+func (Announce) action() {}
 func (Answer) action()   {}
 func (Resign) action()   {}
 func (Note) action()     {}

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -79,7 +80,7 @@ func (c *Core) isDead(now time.Duration, r *run) bool {
 	if !failed || !c.gossip.isDead(c.table.Member(r.incarnation.Num)) {
 		return false
 	}
-	return c.p.isRecent(now, r.unreachableVia) || c.p.isRecent(now, r.refusedVia) || c.isAlone(now, r)
+	return c.p.isRecent(now, r.unreachableVia) || c.p.isRecent(now, r.refusedVia) || c.isAlone(now, r) && !c.heardOthersLately(now, r)
 }
 
 // isRefused reports whether connections to a member's address are refused (rule L2a):
@@ -92,6 +93,14 @@ func (c *Core) isRefused(now time.Duration, r *run) bool {
 // from any member yet is not alone.
 func (c *Core) isAlone(now time.Duration, r *run) bool {
 	return len(c.others(now, r)) == 0 && now-c.elected > 2*c.p.Heard
+}
+
+// heardOthersLately reports whether a member that could probe r was heard a few seconds ago. If all fall silent
+// together, this agent's own link is the likely cause.
+func (c *Core) heardOthersLately(now time.Duration, r *run) bool {
+	return slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
+		return m.ID != c.self && m.Num != r.incarnation.Num && m.State != ring.Down && now-c.run(m.Num).heard < c.p.DownGap
+	})
 }
 
 // probeSuspects probes the members that may be dead, directly and through another member.
@@ -187,7 +196,7 @@ func (c *Core) onProbed(now time.Duration, ev Probed) {
 	switch ev.Result {
 	case Reached:
 		r.clear()
-		r.proof.alive = r.proof.asked
+		r.proof.alive, r.reached = r.proof.asked, now
 	case ConnRefused:
 		r.refused, r.failed = now, now
 	default:
@@ -237,7 +246,6 @@ type failure struct {
 	num     member.Number
 	reason  string
 	limited bool // counts against the rate limit
-	hold    bool // it must not rejoin at once
 }
 
 // failures returns the members to be marked down now.
@@ -249,17 +257,15 @@ func (c *Core) failures(now time.Duration) (out []failure) {
 			continue
 		}
 		switch {
-		case !c.isDead(now, r):
-			// Reports outlast a short lease, and a fault that is over must not take a member out.
-			if r.isolated != never && now > r.isolated+max(c.leaseOver(), ring.LeaseTime) {
-				out = append(out, failure{m.Num, "cut off from its successors", true, true})
-			}
-		case c.isRefused(now, r):
-			out = append(out, failure{m.Num, "connections refused", false, false})
-		default:
+		case c.isRefused(now, r) && !c.isSelf(m.Num):
+			out = append(out, failure{m.Num, "connections refused", false})
+		case c.trouble.isLeaderSick:
+		case c.isDead(now, r):
 			// The limit gives a short fault time to end. After a longer one it would only keep writes waiting.
 			silence := now - max(r.heard, r.added, c.resumed)
-			out = append(out, failure{m.Num, "unreachable", silence < c.p.DownGap, false})
+			out = append(out, failure{m.Num, "unreachable", silence < c.p.DownGap})
+		case c.isCondemned(r) && now-r.sickAt >= confirmation:
+			out = append(out, failure{m.Num, r.why, true})
 		}
 	}
 	return out

@@ -28,11 +28,11 @@ func (v gossipView) byID(id member.ID) (GossipMember, bool) {
 }
 
 // isDead reports whether gossip considers a member's present run dead: it failed, left,
-// is blocked, was replaced by another run, or is not listed any more.
+// was replaced by another run, or is not listed any more.
 func (v gossipView) isDead(m *ring.Member) bool {
 	s, ok := v.byID(m.ID)
 	if !ok { // either gossip knows no members yet, or this one is missing, as when its disk was replaced
 		return len(v) > 0
 	}
-	return s.Status == member.Failed || s.Status == member.Left || s.Blocked || s.Boot != m.Boot
+	return s.Status == member.Failed || s.Status == member.Left || s.Boot != m.Boot
 }

@@ -13,7 +13,6 @@ type leases struct {
 	number     uint64
 	running    bool
 	started    time.Duration
-	asked      time.Duration          // when another member last asked for a lease
 	partial    bool                   // not all members that are up had asked when the last round started
 	goingDown  map[member.Number]bool // in an entry that marks them down
 	shortUntil time.Duration          // leases are those of serve mode until then, because it is about to begin
@@ -24,9 +23,6 @@ const idleGap = ring.LeaseTime / 5
 
 func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 	r := c.current(m.From)
-	if m.ID != c.self {
-		c.leases.asked = now
-	}
 	// A late one must not restore the name of a disk that has failed.
 	if was := c.stores[m.ID]; was.boot != m.From.Boot || was.sent <= m.Sent {
 		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent, m.Hinted}
@@ -36,7 +32,10 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 		c.sendTable(m)
 		return
 	}
-	r.idle = now-r.heard > idleGap
+	if c.silence(now, r) > c.p.Heard || r.downAt > r.asked {
+		c.excuseSilence(now, r)
+	}
+	r.idle, r.asked = now-r.heard > idleGap, now
 	c.settlement.forgotten = max(c.settlement.forgotten, m.Forgotten)
 	if r.heard, r.epoch = now, m.Epoch; m.Stamp > r.stamp { // else the network has delayed it
 		r.stamp, r.stampAt, r.hinted = m.Stamp, now, m.Hinted
@@ -133,7 +132,6 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 	if !ev.OK {
 		return
 	}
-	c.resignIfDeaf(now)
 	present := c.settle(now)
 	for _, m := range batch {
 		r := c.current(m.From)
@@ -157,28 +155,10 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 	}
 }
 
-// resignIfDeaf hands the leadership on if a quorum follows this agent but no request of the others arrives
-// (L2c). Its port may be blocked: Raft keeps such a leader, and the others would soon serve without one.
-func (c *Core) resignIfDeaf(now time.Duration) {
-	if c.leases.started-c.leases.asked < 2*c.p.Heard {
-		return
-	}
-	alive := 0
-	for _, m := range c.gossip {
-		if m.ID != c.self && m.Status == member.Alive {
-			alive++
-		}
-	}
-	if alive >= 2 {
-		c.leases.asked = now
-		c.do(Resign{})
-	}
-}
-
 // deniesLease reports whether a run gets no lease though it is not down yet.
 func (c *Core) deniesLease(now time.Duration, r *run) bool {
 	num := r.incarnation.Num
-	return c.leases.goingDown[num] || r.isolated != never || c.isDead(now, r)
+	return c.leases.goingDown[num] || c.isCondemned(r) || c.isDead(now, r)
 }
 
 // delaysServeMode reports whether a command begins serve mode while a longer lease of refuse mode may run. The

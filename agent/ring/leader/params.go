@@ -17,10 +17,15 @@ type Params struct {
 	Evidence     time.Duration // how long the result of a probe and a refused connection count
 	ProbeGap     time.Duration // between two probes of one member
 	IndirectWait time.Duration // how long an indirect probe may take
-	Fresh        time.Duration // how long a report of slow or unreachable members counts
-	SlowFor      time.Duration // reported for so long, a slow member leaves the sets
+	SlowFor      time.Duration // work that waits for so long makes a link bad
+	Fresh        time.Duration // for so long one report counts as a sign of general trouble
 	SlowGap      time.Duration // the longest gap between two reports of one delay
-	SlowHold     time.Duration // for so long it is not filled again
+	QuietFor     time.Duration // without a report for so long, a link is good again
+	SlowHold     time.Duration // for so long a slow replica is not filled again
+	Hold         time.Duration // the first hold of a sick member, and how long it must pass its tests
+	MaxHold      time.Duration
+	Relapse      time.Duration // a member that fails again within this time, plus its last hold, gets a longer one
+	TestLimit    time.Duration // how long a round trip may take in a test
 	DownGap      time.Duration // the window of the rate limit on marking members down, and the silence that lifts it
 	Replan       time.Duration // the longest time between two plans, unless nothing depends on the time
 	Lease        time.Duration // in serve mode
@@ -41,7 +46,12 @@ func Default() Params {
 		IndirectWait: time.Second,
 		Fresh:        1500 * time.Millisecond,
 		SlowFor:      time.Second,
-		SlowGap:      650 * time.Millisecond, // members repeat a report every 250 ms, or 400 ms when idle
+		SlowGap:      650 * time.Millisecond,  // members repeat a report every 250 ms, or 400 ms when idle
+		QuietFor:     3500 * time.Millisecond, // a failing connection is reported every 3 s
+		Hold:         10 * time.Second,
+		MaxHold:      5 * time.Minute,
+		Relapse:      time.Minute,
+		TestLimit:    300 * time.Millisecond, // as long as a write may take
 		SlowHold:     10 * time.Second,
 		DownGap:      5 * time.Second,
 		Replan:       time.Second,
@@ -73,4 +83,5 @@ type Options struct {
 	Elected time.Duration // when this member became leader
 	Table   *ring.Table   // as it is after the barrier; never nil
 	Cluster Cluster
+	Sick    []Sick // the verdicts of the leader before, as far as they are known
 }

@@ -43,7 +43,7 @@ func (c *Core) plan(now time.Duration) {
 	answers, later := c.planCommands(now, d)
 	c.gossip.planZones(d)
 	c.homes.plan(d, &c.observed)
-	d.PlanLearners(func(owner, num member.Number) bool { return c.wasDropped(now, owner, num) })
+	d.PlanLearners(c.wasDropped)
 	d.PlanMoves(&c.observed)
 	d.Shrink(&c.observed)
 	d.Retire(c.mayLeave)
@@ -72,7 +72,7 @@ func (c *Core) propose(ch *ring.Change, downs map[member.Number]bool) {
 func (c *Core) isSettled() bool {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
-		if m.State != ring.Up || c.gossip.isDead(m) || len(c.run(m.Num).report.dropped) > 0 {
+		if m.State != ring.Up || c.gossip.isDead(m) || len(c.run(m.Num).dropped) > 0 {
 			return false
 		}
 	}
@@ -114,8 +114,8 @@ func (c *Core) observe(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
-		reap := c.table.Settings.ReapAfter
-		c.observed.Reaped[m.Num] = m.State == ring.Down && reap > 0 && r.downAt != never && now-r.downAt >= reap
+		r.dropped = slices.DeleteFunc(r.dropped, func(x drop) bool { return now-x.at >= c.p.SlowHold })
+		c.observed.Reaped[m.Num] = c.isReaped(now, m)
 	}
 	for h := range ring.Slot(ring.Slots) {
 		s := &c.table.Slots[h]
@@ -129,6 +129,12 @@ func (c *Core) observe(now time.Duration) {
 		v.Empty = v.Open && l.Sessions == 0
 		v.Idle = v.Open && l.Idle
 	}
+}
+
+// isReaped reports whether a member has been down for so long that others get its homes.
+func (c *Core) isReaped(now time.Duration, m *ring.Member) bool {
+	reap, downAt := c.table.Settings.ReapAfter, c.run(m.Num).downAt
+	return reap > 0 && downAt != never && now-downAt >= reap
 }
 
 // addCopies answers requests to count copies as in sync (rule L6): a final refusal at once,
@@ -254,7 +260,7 @@ func (c *Core) recordAbsences(now time.Duration, d *ring.Draft) {
 // message while its table says that it is down. Gossip proves nothing, since it may not
 // have noticed the death yet.
 func (c *Core) hasReturned(now time.Duration, m *ring.Member, r *run) bool {
-	return now-r.heard <= c.p.Heard && r.epoch >= m.Changed && now >= r.rejoin
+	return now-r.heard <= c.p.Heard && r.epoch >= m.Changed && !c.isHeld(now, r)
 }
 
 func (c *Core) markDown(now time.Duration, d *ring.Draft) map[member.Number]bool {
@@ -271,8 +277,10 @@ func (c *Core) markDown(now time.Duration, d *ring.Draft) map[member.Number]bool
 		if v.limited {
 			c.downs = append(c.downs, now)
 		}
-		if v.hold {
-			r.rejoin = now + c.p.Stable
+		if r.sickAt != never && !c.trouble.allowsHolds { // it returns at once, and writes would wait for it as a learner
+			for _, owner := range c.runs {
+				owner.dropped = append(owner.dropped, drop{r.incarnation, now})
+			}
 		}
 		downs[v.num] = true
 		d.MarkDown(v.num)

@@ -323,18 +323,19 @@ func TestCore_shortDelaysDoNotAddUp(t *testing.T) {
 	}
 }
 
-// Behind a slow link it finds one replica slow after the other. With refuse, it could then write nothing.
+// Behind a slow link it finds one replica slow after the other. They have the only copies that the others can use.
 func TestCore_slowOwnerKeepsItsLastReplica(t *testing.T) {
 	t.Parallel()
-	s := newStage(t, 7, refuse)
+	s := newStage(t, 3, refuse)
+	s.learns = false
 	h := slices.IndexFunc(s.table.Slots[:], func(st ring.SlotState) bool { return st.Owner == 3 })
-	s.peer(1).slow, s.peer(2).slow, s.peer(3).slow = []int{3}, []int{3}, []int{4}
+	s.peer(3).slow = []int{1}
 	s.until(3*time.Second, "one replica is dropped", func() bool { return len(s.table.Slots[h].InSync) == 2 })
-	s.peer(1).slow, s.peer(2).slow, s.peer(3).slow = nil, nil, []int{5}
+	s.peer(3).slow = nil
+	s.run(time.Minute) // the leader has forgotten that link
+	s.peer(3).slow = []int{2}
 	s.run(3 * time.Second)
-	if in := s.table.Slots[h].InSync; len(in) != 2 {
-		t.Errorf("in sync: %v", in)
-	}
+	s.wantInSync(ring.Slot(h), 2, true)
 }
 
 // An owner that has died may have reported another member as slow because of its own
@@ -612,7 +613,7 @@ func TestCore_leaderThatNobodyReachesResigns(t *testing.T) {
 			if s.run(1500 * ms); s.resigned {
 				t.Fatal("resigned too early")
 			}
-			if s.run(time.Second); s.resigned != c.want {
+			if s.run(time.Second + confirmation); s.resigned != c.want {
 				t.Errorf("resigned: %v", s.resigned)
 			}
 		})
@@ -635,7 +636,7 @@ func TestCore_oneReportIsolatesNobody(t *testing.T) {
 	s.run(2 * time.Second)
 	s.step(Reported{&ring.Report{From: s.holder(2), Slow: []ring.Incarnation{s.holder(1), s.holder(3)}}})
 	for range 40 {
-		if s.run(50 * ms); s.core.run(s.holder(2).Num).isolated != never {
+		if s.run(50 * ms); s.core.run(s.holder(2).Num).sickAt != never {
 			t.Fatal("the member counts as cut off")
 		}
 	}

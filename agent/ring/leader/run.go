@@ -37,11 +37,13 @@ type Sender interface {
 	Send(to Peer, m ring.Message)
 }
 
-// Prober tries to reach members. Both methods return when their context is
+// Prober tries to reach members. Its methods return when their context is
 // done, at the latest.
 type Prober interface {
 	Probe(ctx context.Context, who Peer) Reach
 	ProbeVia(ctx context.Context, via, who Peer) Reach
+	// Test returns Tested.Fault.
+	Test(context.Context, Test) string
 }
 
 // Gossip is the member list.
@@ -49,19 +51,22 @@ type Gossip interface {
 	// Watch returns all members, this agent among them, and a channel closed
 	// when the list has changed.
 	Watch() ([]GossipMember, <-chan struct{})
+	// LastVerdicts returns what the latest leader has announced.
+	LastVerdicts() []Sick
 }
 
 // Config makes a Leader.
 type Config struct {
-	Self    member.ID
-	Params  Params
-	Cluster Cluster
-	Raft    Raft
-	Send    Sender
-	Probe   Prober
-	Gossip  Gossip
-	Servers Servers // nil: the Raft configuration is left alone
-	Log     hclog.Logger
+	Self     member.ID
+	Params   Params
+	Cluster  Cluster
+	Raft     Raft
+	Send     Sender
+	Probe    Prober
+	Gossip   Gossip
+	Announce func([]Sick) // publishes the verdicts, and must not block
+	Servers  Servers      // nil: the Raft configuration is left alone
+	Log      hclog.Logger
 	// Now is a clock that never goes back, best one that runs on while the
 	// machine sleeps. Nil: Go's monotonic one.
 	Now func() time.Duration
@@ -73,6 +78,7 @@ const (
 	barrierWait = 10 * time.Second
 	inboxSize   = 1024
 	probeWait   = 400 * time.Millisecond
+	testWait    = 2 * time.Second
 	verifyWait  = 2 * time.Second
 	noticeEvery = time.Minute
 )
@@ -160,7 +166,7 @@ func (l *Leader) Term(ctx context.Context, number uint64) error {
 		Leader: l, results: make(chan result), inbox: make(chan Event, inboxSize),
 		core: New(Options{
 			Params: l.cfg.Params, Self: l.cfg.Self, Term: number,
-			Elected: elected, Table: table, Cluster: l.cfg.Cluster,
+			Elected: elected, Table: table, Cluster: l.cfg.Cluster, Sick: l.cfg.Gossip.LastVerdicts(),
 		}),
 	}
 	l.setInbox(t.inbox)

@@ -99,9 +99,14 @@ func (f *fakeRaft) CaughtUp(ctx context.Context, id member.ID) bool   { return t
 func (f *fakeRaft) Probe(context.Context, Peer) Reach                 { return Reached }
 func (f *fakeRaft) ProbeVia(ctx context.Context, via, who Peer) Reach { return Reached }
 
+func (f *fakeRaft) GiveWay(context.Context)           {}
+func (f *fakeRaft) Test(context.Context, Test) string { return "" }
+
 type fakeGossip []GossipMember
 
 func (g fakeGossip) Watch() ([]GossipMember, <-chan struct{}) { return g, nil }
+
+func (fakeGossip) LastVerdicts() []Sick { return nil }
 
 type fakeSender struct {
 	mu     sync.Mutex
@@ -123,7 +128,7 @@ func leaderOver(f *fakeRaft, n int) (*Leader, *fakeSender) {
 	}
 	s := &fakeSender{}
 	return NewLeader(Config{
-		Self: id(1), Raft: f, Send: s, Probe: f, Gossip: g, Servers: f,
+		Self: id(1), Raft: f, Send: s, Probe: f, Gossip: g, Servers: f, Announce: func([]Sick) {},
 		Cluster: Cluster{Expect: n, Keys: []ring.Key{{ID: 1}}, Settings: ring.Settings{Replicas: 2, MinCopies: 1, ReapAfter: time.Hour}},
 	}), s
 }

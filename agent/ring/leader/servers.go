@@ -21,6 +21,8 @@ type Servers interface {
 	DemoteVoter(ctx context.Context, id member.ID) error
 	RemoveServer(ctx context.Context, id member.ID) error
 	TransferLeadership(ctx context.Context) error
+	// GiveWay ends this server's leadership even if it cannot hand it over.
+	GiveWay(ctx context.Context)
 	// CaughtUp reports whether a server has nearly all of this one's log.
 	CaughtUp(ctx context.Context, id member.ID) bool
 }

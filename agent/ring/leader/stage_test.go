@@ -30,6 +30,7 @@ type peer struct {
 	sessions  uint32
 	busy      bool
 	hinted    bool
+	fault     string // of its tests
 	table     *ring.Table
 	granted   []time.Duration // when its leases began
 	slow      []int
@@ -46,6 +47,7 @@ type stage struct {
 	table    *ring.Table
 	notes    []Note
 	resigned bool
+	sick     []Sick
 	asks     []ProbeVia
 	probes   []Probe
 	noes     []ring.Candidate
@@ -84,7 +86,7 @@ func newStage(t *testing.T, n int, edit ...func(*Options)) *stage {
 // elect begins another term, with a leader whose clock differs.
 func (s *stage) elect(clock time.Duration) {
 	s.o.Term++
-	s.now, s.o.Elected, s.o.Table = clock, clock, s.table
+	s.now, s.o.Elected, s.o.Table, s.o.Sick = clock, clock, s.table, s.sick
 	s.core = New(s.o)
 	s.look()
 }
@@ -175,6 +177,10 @@ func (s *stage) act(a Action) []Event {
 			return []Event{ProbedVia{a.Who.Incarnation, a.Via.Num, ConnRefused}}
 		}
 		return []Event{ProbedVia{a.Who.Incarnation, a.Via.Num, cmp.Or(s.byID(a.Who.ID).others, s.byID(a.Who.ID).answers)}}
+	case Test:
+		return []Event{Tested{a.Who.Incarnation, s.byID(a.Who.ID).fault}}
+	case Announce:
+		s.sick = a.Sick
 	case Resign:
 		s.resigned = true
 	case Note:

@@ -168,7 +168,10 @@ func TestCore_leaderThatHearsNobodyKeepsItsCopies(t *testing.T) {
 	s.peer(1).slow = []int{2}
 	s.run(3 * time.Second)
 	s.wantInSync(h, 2, true)
-	s.peer(3).renews = true
+	for i := 3; i <= len(s.table.Members); i++ {
+		s.peer(i).renews = true
+	}
+	s.elect(s.now) // it has given way
 	s.run(2 * time.Second)
 	s.wantInSync(h, 2, false)
 }

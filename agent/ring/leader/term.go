@@ -106,12 +106,20 @@ func (t *term) act(ctx context.Context, a Action) {
 			defer cancel()
 			return result{ev: ProbedVia{a.Who.Incarnation, a.Via.Num, t.cfg.Probe.ProbeVia(ctx, a.Via, a.Who)}}
 		})
+	case Test:
+		t.async(ctx, func() result {
+			ctx, cancel := context.WithTimeout(ctx, testWait)
+			defer cancel()
+			return result{ev: Tested{a.Who.Incarnation, t.cfg.Probe.Test(ctx, a)}}
+		})
+	case Announce:
+		t.cfg.Announce(a.Sick)
 	case Send:
 		t.cfg.Send.Send(a.To, a.Message)
 	case Answer:
 		t.answer(a)
 	case Resign:
-		t.work.Go(func() { t.resign(ctx) })
+		t.work.Go(func() { t.resign(ctx, a.Why) })
 	case Note:
 		t.note(a)
 	}
@@ -139,14 +147,12 @@ func (t *term) propose(ctx context.Context, c *ring.Change) result {
 	return result{err: fmt.Errorf("change of the table: %w", err)}
 }
 
-func (t *term) resign(ctx context.Context) {
+func (t *term) resign(ctx context.Context, why string) {
 	if t.cfg.Servers == nil {
 		return
 	}
-	t.log.Warn("no member reaches this leader, so it hands the leadership on: check its firewall")
-	if err := t.cfg.Servers.TransferLeadership(ctx); err != nil && ctx.Err() == nil {
-		t.log.Warn("could not hand over leadership", "error", err)
-	}
+	t.log.Warn("this leader is sick, and gives way to another one", "evidence", why)
+	t.cfg.Servers.GiveWay(ctx)
 }
 
 func (t *term) note(n Note) {
@@ -157,6 +163,8 @@ func (t *term) note(n Note) {
 		t.log.Warn("member refused", "member", n.Name, "error", n.Why)
 	case NoteReset:
 		t.log.Error("slots lost their last copy", "slots", n.Count)
+	case NoteSick:
+		t.log.Warn("member is sick", "member", n.Name, "evidence", n.Why)
 	case NoteSlow:
 		t.log.Warn("member too slow, taken out of in-sync sets", "member", n.Name)
 	}

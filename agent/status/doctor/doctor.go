@@ -17,6 +17,7 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/status/verdict"
@@ -147,7 +148,7 @@ func (f *findings) versions(members []gossip.Member) {
 	}
 	var groups []string
 	for _, version := range slices.Sorted(maps.Keys(names)) {
-		groups = append(groups, version+" on "+verdict.List(names[version]))
+		groups = append(groups, version+" on "+member.List(names[version]))
 	}
 	if len(groups) > 1 {
 		f.warn("version", "versions differ: "+strings.Join(groups, "; "), "finish the upgrade, one agent at a time")

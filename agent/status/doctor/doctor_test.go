@@ -23,7 +23,7 @@ func TestFindings_oneForEachCause(t *testing.T) {
 	probed := func(l link) func(*findings) {
 		return func(f *findings) {
 			l.to = web1
-			f.link("web2", l)
+			f.link("web2", l, gossip.LAN)
 			f.pass("clock", "fine")
 		}
 	}
@@ -56,6 +56,8 @@ func TestFindings_oneForEachCause(t *testing.T) {
 		"passing clock": probed(link{ahead: -2 * time.Second, accuracy: 2 * time.Second}),
 		"critical tcp: web2 cannot reach web1 at 10.0.0.11:8702 (TCP), nor": probed(link{gossip: refused, udp: refused, rpc: refused}),
 		"critical tcp: web2 cannot reach web1 at 10.0.0.11:8701 (TCP)":      probed(link{gossip: refused}),
+		"warning udp: a round trip from web2 to web1 takes 100 ms":          probed(link{udp: refused, roundTrip: 100 * time.Millisecond}),
+		"critical udp":     probed(link{udp: refused, roundTrip: time.Millisecond}),
 		"critical secret":  probed(link{gossip: gossip.ErrKeysDiffer, udp: refused, rpc: refused}),
 		"critical version": probed(link{gossip: gossip.ErrVersion, udp: refused}),
 		"warning version: versions differ: 1 (protocol 2) on web1; 2": func(f *findings) { f.versions([]gossip.Member{web1, web2}) },

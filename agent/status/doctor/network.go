@@ -29,6 +29,7 @@ type link struct {
 	to               gossip.Member
 	gossip, udp, rpc error
 	ahead, accuracy  time.Duration // of its clock
+	roundTrip        time.Duration // measured only if a probe has failed
 }
 
 // probeAll probes all other members and the addresses to join. It also returns the members that can be asked.
@@ -39,7 +40,7 @@ func (d *Doctor) probeAll(ctx context.Context) (f findings, reached []gossip.Mem
 	joins := make(chan findings, 1)
 	go func() { joins <- d.probeJoins(ctx, self, members) }()
 	for _, l := range parallel(members, func(m gossip.Member) link { return d.probe(ctx, m) }) {
-		if f.link(self.Name, l); l.rpc == nil {
+		if f.link(self.Name, l, gossip.Profile(d.Config().Join.Profile)); l.rpc == nil {
 			reached = append(reached, l.to)
 		}
 	}
@@ -59,7 +60,9 @@ func (d *Doctor) probe(ctx context.Context, m gossip.Member) link {
 		l.ahead, l.accuracy = hello.Offset, time.Since(began)
 		return err
 	})
-	probing.Wait()
+	if probing.Wait(); l.udp != nil || l.rpc != nil {
+		l.roundTrip, _ = d.Transport.RoundTrip(ctx, m.RPC().String()) // the probes explain a failure
+	}
 	return l
 }
 
@@ -102,8 +105,14 @@ func (f *findings) resolve(ctx context.Context, status check.Status, from string
 	return addrs
 }
 
-func (f *findings) link(from string, l link) {
+func (f *findings) link(from string, l link, profile gossip.Profile) {
 	to := l.to.Name
+	if problem, advice := profile.TooFar(from, to, l.roundTrip); problem != "" {
+		f.warn("udp", problem, advice)
+		if l.udp = nil; l.rpc != nil && !isRejection(l.rpc) { // the handshake takes too long as well
+			return
+		}
+	}
 	if l.rpc != nil && l.gossip != nil && l.udp != nil && !isRejection(l.gossip) {
 		f.fail("tcp", fmt.Sprintf("%s cannot reach %s at %s (TCP), nor at port %d (TCP and UDP)", from, to, l.to.RPC(), l.to.GossipPort),
 			fmt.Sprintf("start %s and its agent, or open these ports", to))

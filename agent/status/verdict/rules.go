@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -28,6 +28,10 @@ type Facts struct {
 	ShortSlots int
 	// Rejected and Silent say why other agents could not be joined.
 	Rejected, Silent []error
+	// Sick has the leader's verdicts.
+	Sick []leader.Sick
+	// TooFar explains a round trip that is too long for gossip.
+	TooFar func(from, to string, roundTrip time.Duration) (problem, advice string)
 	// Own has what the parts of this agent report about themselves.
 	Own []Finding
 	// Removal knows when members may be given up, and what that loses.
@@ -53,6 +57,10 @@ type Member struct {
 	NoTCP, NoUDP []string
 	// OnlyUDP lists those of NoTCP that respond to it by UDP.
 	OnlyUDP []string
+	// RoundTrips has the time in which the machines of NoTCP and NoUDP accept a connection, if they do.
+	RoundTrips map[string]time.Duration
+	// NoDescriptors means that it cannot open files or connections.
+	NoDescriptors bool
 	// Silent means that it has just failed to respond to this agent.
 	Silent bool
 	// Stopping means that it has begun to stop, which the table may not say yet.
@@ -89,6 +97,7 @@ const (
 	up       state = iota
 	starting       // it runs, and the table does not count on that run yet
 	stopping       // it runs, and has begun to stop or to leave
+	sick           // it runs, and the leader has found that it does not finish its work
 	failing        // it does not respond, and gossip has yet to find out
 	failed         // gossip has given it up
 )
@@ -98,6 +107,8 @@ func (f Facts) state(id member.ID) state {
 	m := f.Table.ByID(id)
 	isNamed := m != nil && m.Boot == p.Boot
 	switch isOther := id != f.Self; {
+	case slices.ContainsFunc(f.Sick, func(s leader.Sick) bool { return s.ID == id }):
+		return sick
 	case !isPresent && isOther:
 		return failed
 	case isOther && (p.Silent || isNamed && m.State == ring.Down) && !f.respondsByUDP(p): // the table's word on an earlier run does not count
@@ -118,22 +129,21 @@ func (f Facts) respondsByUDP(p Member) bool {
 func (f Facts) hasFailed(m *ring.Member) bool { return f.state(m.ID) >= failing }
 
 func (f Facts) network() (out []Finding) {
-	const advice = "check the firewall between them"
 	var tcp, udp []Finding
 	for _, from := range f.Present {
 		if len(from.NoTCP)+len(from.NoUDP) == 0 {
 			continue
 		}
 		for _, to := range f.Present {
-			link := from.Name + " cannot reach " + to.Name + " at "
-			if f.state(to.ID) == failing { // no firewall is to blame
+			if f.state(to.ID) == failing || to.NoDescriptors || from.NoDescriptors { // the network is not to blame
 				continue
 			}
 			if len(tcp) < maxLinks && slices.Contains(from.NoTCP, to.Boot.String()) {
-				tcp = append(tcp, Finding{Check: Network, Text: link + to.TCP + " (TCP)", Advice: advice})
+				tcp = append(tcp, f.brokenLink(from, to, to.TCP+" (TCP)", false))
 			}
-			if len(udp) < maxLinks && slices.Contains(from.NoUDP, to.Boot.String()) {
-				udp = append(udp, Finding{Check: Network, Text: link + to.UDP + " (UDP)", Advice: advice, Tolerable: true})
+			isExplained := f.state(from.ID) == sick || f.state(to.ID) == sick
+			if len(udp) < maxLinks && !isExplained && slices.Contains(from.NoUDP, to.Boot.String()) {
+				udp = append(udp, f.brokenLink(from, to, to.UDP+" (UDP)", true))
 			}
 		}
 	}
@@ -149,6 +159,40 @@ func (f Facts) network() (out []Finding) {
 		out = append(out, Finding{Check: Network, Text: err.Error(), Tolerable: f.HasLeader && len(f.majority()) == 0})
 	}
 	return slices.Concat(out, tcp, udp)
+}
+
+// brokenLink explains why the probes of one member do not reach another one.
+func (f Facts) brokenLink(from, to Member, at string, isUDP bool) Finding {
+	found := Finding{Check: Network, Text: from.Name + " cannot reach " + to.Name + " at " + at, Advice: "check the firewall between them", Tolerable: isUDP}
+	roundTrip, accepts := from.RoundTrips[to.Boot.String()]
+	if !accepts {
+		return found
+	}
+	if problem, advice := f.TooFar(from.Name, to.Name, roundTrip); problem != "" {
+		found.Text, found.Advice = problem, advice
+	} else if !isUDP {
+		found.Advice = "connections are accepted, so check the MTU, the packet loss and the load between them"
+	}
+	return found
+}
+
+// sickness returns the other members that run, but cannot do their work. Own says it of this agent, if that is out.
+func (f Facts) sickness() (out []Finding) {
+	for _, s := range f.Sick {
+		switch m := f.Table.ByID(s.ID); {
+		case m == nil || s.ID == f.Self && s.IsOut:
+		case s.IsOut:
+			out = append(out, Finding{Check: Members, Text: m.Name + " is sick, and the leader keeps it out of service: " + s.Why, Sick: m.Name})
+		default:
+			out = append(out, Finding{Check: Members, Text: m.Name + " is sick, but stays in service because the cluster needs it: " + s.Why, Sick: m.Name})
+		}
+	}
+	for _, m := range f.Present {
+		if m.NoDescriptors && m.ID != f.Self {
+			out = append(out, Finding{Check: Members, Text: m.Name + " has no file descriptors left", Advice: "raise its limit (ulimit -n, LimitNOFILE)", Sick: m.Name})
+		}
+	}
+	return out
 }
 
 // onePerCause returns the first of the errors that have the same cause.
@@ -182,7 +226,7 @@ func (f Facts) leadership() []Finding {
 	if len(f.Rejected) > 0 { // the others run, so a recovery would split the cluster
 		advice = "other agents are running, but they and this agent reject each other's connections"
 	} else if away := f.names(f.isAway); len(away) > 0 {
-		advice += ". Start " + List(away) + prefixed(", or if lost permanently, run ", f.Removal.RecoverAdvice(away))
+		advice += ". Start " + member.List(away) + prefixed(", or if lost permanently, run ", f.Removal.RecoverAdvice(away))
 	}
 	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}
 }
@@ -219,7 +263,7 @@ func (f Facts) majority() []Finding {
 	case enough:
 		found.Advice = "wait until the leader has finished choosing which members vote"
 	case len(gone) > 0:
-		found.Advice = "start " + List(gone) + " or a new machine" + prefixed(", or run ", f.Removal.ForceLeaveAdvice(gone))
+		found.Advice = "start " + member.List(gone) + " or a new machine" + prefixed(", or run ", f.Removal.ForceLeaveAdvice(gone))
 	default:
 		found.Advice = fmt.Sprintf("%d of %d voters can vote", working, len(f.Voters))
 	}
@@ -240,7 +284,7 @@ func (f Facts) failures() []Finding {
 	}
 	slices.SortFunc(gone, member.CompareNames)
 	advice := prefixed("if that is permanent, run ", f.Removal.ForceLeaveAdvice(gone))
-	return []Finding{{Check: Members, Text: List(gone) + " stopped responding", Advice: advice, Tolerable: isSettled, Failed: gone}}
+	return []Finding{{Check: Members, Text: member.List(gone) + " stopped responding", Advice: advice, Tolerable: isSettled, Failed: gone}}
 }
 
 func (f Facts) copies() (out []Finding) {
@@ -250,6 +294,7 @@ func (f Facts) copies() (out []Finding) {
 	for _, p := range f.Present {
 		m := f.Table.ByID(p.ID)
 		switch is := f.state(p.ID); {
+		case is == sick:
 		case is != up && p.ID == f.Self:
 			return []Finding{{Check: Copies, Text: "this agent is not up in the ring yet", Starting: p.Name}} // its table may be outdated
 		case is == stopping && m != nil && m.State == ring.Leaving:
@@ -263,7 +308,7 @@ func (f Facts) copies() (out []Finding) {
 		}
 	}
 	if counted := f.names(func(m *ring.Member) bool { return m.State != ring.Down && f.hasFailed(m) }); len(counted) > 0 && f.HasLeader {
-		add("nobody has taken over from %s yet", List(counted))
+		add("nobody has taken over from %s yet", member.List(counted))
 	}
 	switch f.ShortSlots {
 	case 0:
@@ -281,15 +326,4 @@ func prefixed(words, command string) string {
 		return ""
 	}
 	return words + command
-}
-
-// List joins names: "a, b and c", "a, b and 9 others".
-func List(names []string) string {
-	if len(names) > 4 {
-		names = []string{names[0], names[1], fmt.Sprintf("%d others", len(names)-2)}
-	}
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }

@@ -16,7 +16,7 @@ const (
 	Requests Check = "requests" // Users get their pages.
 	Network  Check = "network"  // The living members reach each other.
 	Storage  Check = "storage"  // Data directories and the session store accept writes.
-	Members  Check = "members"  // No member has failed.
+	Members  Check = "members"  // No member has failed, or is sick.
 	Majority Check = "majority" // One more voter can stop.
 	Copies   Check = "copies"   // Sessions have all the copies that the living members can hold.
 )
@@ -40,6 +40,8 @@ type Finding struct {
 	// Failed names the members that Text calls failed, and Starting the one that it calls not up yet.
 	Failed   []string
 	Starting string
+	// Sick names the member that Text calls sick.
+	Sick string
 }
 
 // String returns the finding as one line.
@@ -53,6 +55,14 @@ func (f Finding) String() string {
 // IsCritical reports whether users are affected, or will be by the next failure.
 func (f Finding) IsCritical() bool { return f.Check == Serving || f.Check == Leader || f.Down }
 
+// urgency is lower for the findings that come first. A sick member explains those about the network and disks.
+func (f Finding) urgency() int {
+	if f.Sick != "" {
+		return 2*slices.Index(Checks(), Leader) + 1
+	}
+	return 2 * slices.Index(Checks(), f.Check)
+}
+
 // Verdict is all findings, the most urgent first.
 type Verdict []Finding
 
@@ -65,12 +75,11 @@ func Evaluate(f Facts) Verdict {
 		}
 	}
 	if f.Table.Epoch > 0 {
-		v = slices.Concat(v, f.leadership(), f.failures(), f.copies())
+		v = slices.Concat(v, f.leadership(), f.sickness(), f.failures(), f.copies())
 	} else {
 		v = append(v, Finding{Check: Leader, Text: "this agent knows no leader", Tolerable: len(f.Own) > 0}) // Own says why, unless the table has just come
 	}
-	order := Checks()
-	slices.SortStableFunc(v, func(a, b Finding) int { return cmp.Compare(slices.Index(order, a.Check), slices.Index(order, b.Check)) })
+	slices.SortStableFunc(v, func(a, b Finding) int { return cmp.Compare(a.urgency(), b.urgency()) })
 	return v
 }
 

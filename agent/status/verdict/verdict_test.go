@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 // longGone advises to remove any member.
@@ -22,7 +25,7 @@ func (longGone) RecoverAdvice(absent []string) string {
 
 // facts describes a cluster by a letter for each member: v votes and n does not. V and N have failed.
 func facts(members string) Facts {
-	f := Facts{Self: "web1", Table: &ring.Table{Epoch: 1}, HasLeader: true, Removal: longGone{}}
+	f := Facts{Self: "web1", Table: &ring.Table{Epoch: 1}, HasLeader: true, Removal: longGone{}, TooFar: gossip.LAN.TooFar}
 	for i, kind := range members {
 		name := fmt.Sprint("web", i+1)
 		m := ring.Member{Num: member.Number(i + 1), ID: member.ID(name), Name: name, Boot: member.Boot{byte(i)}, State: ring.Down}
@@ -84,12 +87,19 @@ func TestEvaluate_oneStateOfAMember(t *testing.T) {
 		"its links fail too": {func(f *Facts) {
 			f.Table.Members[4].State, f.Present[0].NoTCP = ring.Down, []string{f.Present[4].Boot.String()}
 		}, "stopped responding"},
+		"it is sick": {func(f *Facts) {
+			f.Table.Members[4].State, f.Sick = ring.Down, []leader.Sick{{ID: "web5", Why: "slow", IsOut: true}}
+		}, "web5 is sick"},
+		"it is sick, and gossip wavers": {func(f *Facts) { f.Present, f.Sick = f.Present[:4], []leader.Sick{{ID: "web5"}} }, "web5 is sick"},
+		"it has no descriptors": {func(f *Facts) {
+			f.Present[4].NoDescriptors, f.Present[0].NoTCP = true, []string{f.Present[4].Boot.String()}
+		}, "web5 has no file descriptors"},
 		"it has restarted": {func(f *Facts) { f.Table.Members[4].State, f.Present[4].Boot = ring.Down, member.Boot{9} }, "is alive"},
 	} {
 		f := facts("vvvnn")
 		c.change(&f)
 		v := Evaluate(f)
-		for _, words := range []string{"stopped responding", "is alive", "is stopping", "cannot reach"} {
+		for _, words := range []string{"stopped responding", "is alive", "is stopping", "cannot reach", "web5 is sick", "web5 has no file descriptors"} {
 			if said := fmt.Sprint(v); strings.Contains(said, words) != (words == c.want) || len(v.Reasons()) == 0 {
 				t.Errorf("%s: %s, want only %q, and no restart", name, said, c.want)
 			}
@@ -104,6 +114,30 @@ func TestEvaluate_blockedMemberIsAlive(t *testing.T) {
 	f.Table.Members[4].State, f.Present[0].NoTCP, f.Present[0].OnlyUDP = ring.Down, blocked, blocked
 	if got := fmt.Sprint(Evaluate(f)); strings.Contains(got, "stopped responding") || !strings.Contains(got, "firewall") || !strings.Contains(got, "web5 is alive") {
 		t.Errorf("%s, want the firewall, and no failure", got)
+	}
+}
+
+func TestEvaluate_blamesAFirewallOnlyIfNothingElseExplainsALink(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		tcp       bool
+		roundTrip time.Duration // negative: no connection is accepted
+		want      string
+	}{
+		{true, -1, "firewall"}, {false, 0, "firewall"}, {true, 0, "MTU"},
+		{false, 100 * time.Millisecond, `takes 100 ms, and the profile "lan" waits only 80 ms: set profile = "wan"`}, {true, time.Second, "takes 1000 ms"},
+	} {
+		f := facts("vvv")
+		from, run := &f.Present[0], f.Present[1].Boot.String()
+		if from.NoUDP = []string{run}; c.tcp {
+			from.NoTCP, from.NoUDP = from.NoUDP, nil
+		}
+		if c.roundTrip >= 0 {
+			from.RoundTrips = map[string]time.Duration{run: c.roundTrip}
+		}
+		if got := fmt.Sprint(Evaluate(f)); !strings.Contains(got, c.want) || strings.Contains(got, "firewall") != (c.want == "firewall") {
+			t.Errorf("%+v: %s", c, got)
+		}
 	}
 }
 

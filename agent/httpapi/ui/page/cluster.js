@@ -12,6 +12,9 @@ export const cluster = {
   history: { Members: {}, Step: '5s', End: '' },
 };
 
+// absence is the word for a member that isGone.
+export const absence = name => (cluster.summary.Members?.[name] === 'sick' ? 'sick' : 'gone');
+
 // isGone reports whether a member does not respond. The summary, the list and the ring arrive one by one, and any may say so first.
 export const isGone = ({ Name }) => Boolean(cluster.summary.Failed?.includes(Name))
   || cluster.members.some(m => m.Name === Name && m.Status !== 'alive')

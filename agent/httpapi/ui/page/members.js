@@ -1,6 +1,6 @@
 // Members: the table of the first page, and the page of one member.
 import { html, useEffect, useState } from './vendor/preact.js';
-import { cluster, get, isGone } from './cluster.js';
+import { absence, cluster, get, isGone } from './cluster.js';
 import { Action } from './actions.js';
 import { Chart, Dot, Line, colour, count, percent, plural, rate } from './parts.js';
 
@@ -24,7 +24,7 @@ export function Members({ all }) {
     <tbody>${shown.map(m => {
       const gone = isGone(m);
       return html`<tr key=${m.Name} class=${gone ? 'gone' : ''}>
-        <th scope="row"><${Dot} level=${level(m)} word=${gone ? 'gone' : 'healthy'}/><a href="#/members/${encodeURIComponent(m.Name)}">${m.Name}</a> ${m.Name === cluster.ring.Leader && !gone && html`<span class="quiet">leader</span>`}</th>
+        <th scope="row"><${Dot} level=${level(m)} word=${gone ? absence(m.Name) : 'healthy'}/><a href="#/members/${encodeURIComponent(m.Name)}">${m.Name}</a> ${m.Name === cluster.ring.Leader && !gone && html`<span class="quiet">leader</span>`}</th>
         <td class="wide"><${Line} values=${lines[m.Name]?.Requests} most=${most} label="requests to ${m.Name}"/></td>
         <td class="number">${gone ? '–' : rate(m.Load.RequestRate)}</td>
         <td class="number">${gone ? '–' : count(m.Sessions)}</td>

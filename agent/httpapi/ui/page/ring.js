@@ -1,7 +1,7 @@
 // The ring: outside, each member's share of the slots in the order of the ring; inside, whose
 // copies it holds. The share of a dead member is hatched, and filled by those that serve it.
 import { html, useState } from './vendor/preact.js';
-import { cluster, get, isGone } from './cluster.js';
+import { absence, cluster, get, isGone } from './cluster.js';
 import { colour, count, plural } from './parts.js';
 
 const point = (angle, radius) => `${(Math.sin(angle) * radius).toFixed(2)} ${(-Math.cos(angle) * radius).toFixed(2)}`;
@@ -54,7 +54,7 @@ export function Ring() {
   return html`<svg class="ring" viewBox="-255 -180 510 360" role="group" aria-label="The ring">
     <defs><pattern id="hatch" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><path d="M0 0V5" stroke="var(--quiet)" stroke-width="1.6"/></pattern></defs>
     ${shares.map(m => html`<a key=${m.Name} href="#/members/${encodeURIComponent(m.Name)}" class=${dim(m.Name)}
-      aria-label="${m.Name}: ${m.Slots} slots, ${m.gone ? 'gone' : m.State}"
+      aria-label="${m.Name}: ${m.Slots} slots, ${m.gone ? absence(m.Name) : m.State}"
       onMouseEnter=${() => choose(m.Name)} onMouseLeave=${() => choose(null)} onFocus=${() => choose(m.Name)} onBlur=${() => choose(null)}>
       <path d=${arc(m.from + gap, m.to - gap, 102, 126)} fill=${m.gone ? 'url(#hatch)' : colour(m.Name)}/>
       ${pieces(m.ServedBy, m.from + gap, m.to - gap).filter(p => p.name !== m.Name).map(p => html`<path key=${p.name} d=${arc(p.from, p.to, 107, 121)} fill=${colour(p.name)} stroke="var(--ground)"/>`)}
@@ -65,7 +65,7 @@ export function Ring() {
       const side = Math.abs(Math.sin(at)) < 0.3 ? 'middle' : Math.sin(at) > 0 ? 'start' : 'end';
       const [x, y] = point(at, 142).split(' ');
       return html`<text key=${m.Name} x=${x} y=${+y + (Math.cos(at) > 0.8 ? -10 : Math.cos(at) < -0.8 ? 12 : 0)} text-anchor=${side}>
-        <tspan>${m.Name}</tspan><tspan class="quiet" x=${x} dy="15">${m.gone ? 'gone' : [detailed && `${m.Slots} slots`, m.Name === Leader && 'leader'].filter(Boolean).join(', ')}</tspan></text>`;
+        <tspan>${m.Name}</tspan><tspan class="quiet" x=${x} dy="15">${m.gone ? absence(m.Name) : [detailed && `${m.Slots} slots`, m.Name === Leader && 'leader'].filter(Boolean).join(', ')}</tspan></text>`;
     })}
     <text class="total" text-anchor="middle" y="2">${middle[0]}</text>
     <text class="quiet" text-anchor="middle" y="22">${middle[1]}</text>

@@ -1,6 +1,6 @@
 // Services and their instances.
 import { html, useEffect, useState } from './vendor/preact.js';
-import { byName, cluster, get, isGone, request } from './cluster.js';
+import { absence, byName, cluster, get, isGone, request } from './cluster.js';
 import { Action } from './actions.js';
 import { Dot, plural, rate, time } from './parts.js';
 
@@ -16,7 +16,7 @@ function level(i) {
 
 // why says in words why an instance does not get its full share.
 function why(i) {
-  if (onGone(i)) return 'machine gone';
+  if (onGone(i)) return `machine ${absence(i.Member)}`;
   if (i.Maintenance) return i.Reason ? `maintenance: ${i.Reason}` : 'maintenance';
   if (i.Drain) return i.Reason ? `no new users: ${i.Reason}` : 'no new users';
   if (i.Reason || i.Errors) return i.Reason || i.Errors;

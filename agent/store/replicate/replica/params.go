@@ -27,6 +27,7 @@ type Params struct {
 	Resend       time.Duration // until an unanswered message is sent again
 	OpBudget     time.Duration // until a request is answered in any case
 	Slow         time.Duration // until a replica that delays a write is reported to the leader
+	ReadLease    time.Duration // how long a replica may answer reads itself; less than Slow
 	Pause        time.Duration // between two steps, from which on the process counts as paused
 	FixedMargin  time.Duration // of deadlines in an external store and in formats before 5; a tenth of the TTL if that is less
 	Repair       time.Duration // between comparisons of a slot's replicas
@@ -48,7 +49,7 @@ type Params struct {
 func DefaultParams(ttl time.Duration) Params {
 	return Params{
 		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
-		Pause: 600 * time.Millisecond, FixedMargin: 30 * time.Second, Repair: 30 * time.Second,
+		ReadLease: 250 * time.Millisecond, Pause: 600 * time.Millisecond, FixedMargin: 30 * time.Second, Repair: 30 * time.Second,
 		Tombstone: 2*ttl + time.Hour, Deletion: 15 * time.Minute, Away: time.Hour, NewHolder: 10 * time.Second,
 		BulkRate: 16 << 20, BulkDelay: 10 * time.Millisecond, BulkWindow: 1 << 20, CatchUpSlots: 64, StepRecords: session.LargeSlot, MaxWaiting: 1024, MaxQueue: 64,
 	}

@@ -98,6 +98,8 @@ func (p *disk) later(d int64, f func()) {
 func (p *disk) latency() int64 {
 	w := p.h.w
 	switch {
+	case p.h.fsync > 0:
+		return p.h.fsync
 	case p.slow > w.now:
 		return w.between(100*ms, 900*ms)
 	case w.chance(0.02):
@@ -191,6 +193,9 @@ func (p *disk) next() {
 	}
 }
 
+// walStall is when a log is given up whose disk does not respond.
+const walStall = 5 * sc
+
 // write writes the collected records.
 func (p *disk) write(then func()) {
 	p.busy, p.flight, p.pending = true, p.pending, nil
@@ -199,8 +204,12 @@ func (p *disk) write(then func()) {
 	if len(p.flight) == 0 {
 		d = 0
 	}
-	p.later(d, func() {
+	hangs := d > walStall
+	p.later(min(d, walStall), func() {
 		p.busy = false
+		if hangs {
+			p.full, p.labelStuck = p.h.w.now+walStall, true
+		}
 		if p.full > p.h.w.now && len(p.flight) > 0 {
 			p.fail()
 			return
@@ -233,7 +242,7 @@ func (l *wal) add(waiting []logged, w *world) {
 // dumped ends a dump: a new log gets its id, or the beginning of the old one is deleted.
 func (p *disk) dumped() {
 	p.busy = true
-	p.later(p.latency(), func() {
+	p.later(min(p.latency(), walStall), func() {
 		p.busy = false
 		if p.full > p.h.w.now {
 			p.fail()
@@ -248,7 +257,7 @@ func (p *disk) dumped() {
 			return
 		}
 		p.label, p.log, p.busy = ring.Store{}, p.wal, true
-		p.later(p.latency(), func() {
+		p.later(min(p.latency(), walStall), func() {
 			p.busy, p.dump = false, dump{}
 			p.label, p.labelled, p.clean = ring.Store(p.h.w.bytes(16)), p.kernel, false
 			p.h.setStore(p.label, false)

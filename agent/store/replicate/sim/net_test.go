@@ -23,6 +23,7 @@ type network struct {
 	cut     [][]int64 // until when the link is cut, by sender and receiver
 	slow    [][]int64 // until when all messages are delayed
 	lossy   [][]int64 // until when many messages are lost, delayed or repeated
+	sick    [][]sickLink
 	rejects bool      // cut links refuse connections, as a firewall may
 	cutAt   [][]int64 // since when the link is known to be cut
 	last    [][][2]int64
@@ -45,7 +46,7 @@ func grid[T any](n int) [][]T {
 func (n *network) init(w *world) {
 	n.w = w
 	n.cut, n.slow, n.last = grid[int64](w.members), grid[int64](w.members), grid[[2]int64](w.members)
-	n.cutAt = grid[int64](w.members)
+	n.cutAt, n.sick = grid[int64](w.members), grid[sickLink](w.members)
 	n.refused, n.failing, n.lossy = grid[int64](w.members), grid[int64](w.members), grid[int64](w.members)
 }
 
@@ -55,17 +56,21 @@ func (n *network) linked(a, b int) bool {
 }
 
 // deliver runs f at the receiver: mostly once, but maybe never or twice.
-func (n *network) deliver(from, to int, lane int, f func()) { n.deliverOnce(from, to, lane, false, f) }
+func (n *network) deliver(from, to, size int, f func()) { n.deliverOnce(from, to, 0, size, false, f) }
 
 // deliverOnce is deliver that never repeats the message if once is set. agent/mesh/wire repeats none,
 // and the handling of refused requests depends on that.
-func (n *network) deliverOnce(from, to int, lane int, once bool, f func()) {
+func (n *network) deliverOnce(from, to, lane, size int, once bool, f func()) {
 	w := n.w
 	if from == to {
 		w.at(w.between(5*us, 50*us), to, f)
 		return
 	}
-	delay := w.between(100*us, 2*ms)
+	delay, ok := n.carry(from, to, lane, size)
+	if !ok {
+		return
+	}
+	delay += w.between(100*us, 2*ms)
 	if n.cut[from][to] > w.now {
 		// The contents of a socket's buffer arrive later if the connection survives.
 		if !w.chance(0.2) || n.cut[from][to]-w.now > connectionLife {
@@ -131,7 +136,7 @@ func (n *network) post(h *host, l packet) {
 		return
 	}
 	_, once := l.what.(*message.Forward)
-	n.deliverOnce(h.idx, to, l.lane, once, func() {
+	n.deliverOnce(h.idx, to, l.lane, len(l.bytes), once, func() {
 		r := w.hosts[to]
 		if !r.up || r.boot != l.to.Boot {
 			return // the connection was to another process
@@ -218,19 +223,25 @@ func (n *network) report(h *host, to int, lost member.Boot, why replicate.Reach)
 }
 
 // relay delivers a control message, through another member if the link has been cut for a while.
-func (n *network) relay(from, to int, f func()) {
-	w := n.w
+func (n *network) relay(from, to int, m ring.Message, f func()) {
+	w, size := n.w, 0
+	if n.sick[from][to].name != "" { // a real cluster uses all slots
+		size = len(ring.AppendMessage(nil, m))
+		if r, ok := m.(*ring.Renew); ok && !w.allSlots {
+			size += 50 * 4 * len(r.Owned)
+		}
+	}
 	if n.linked(from, to) {
 		n.cutAt[from][to] = 0
 	} else if n.cutAt[from][to] = cmp.Or(n.cutAt[from][to], w.now); w.relays && w.now-min(n.cutAt[from][to], cmp.Or(n.cutAt[to][from], w.now)) > 650*ms {
 		for via, h := range w.hosts {
 			if h.awake() && n.linked(from, via) && n.linked(via, to) {
-				n.deliver(from, via, 0, func() { n.deliver(via, to, 0, f) })
+				n.deliver(from, via, size, func() { n.deliver(via, to, size, f) })
 				return
 			}
 		}
 	}
-	n.deliver(from, to, 0, f)
+	n.deliver(from, to, size, f)
 }
 
 // toLeader sends a control message to the leader that the sender knows.
@@ -252,7 +263,7 @@ func (n *network) toLeader(h *host, m ring.Message) {
 		return
 	}
 	msg, boot := n.recode(m), w.hosts[to].boot
-	n.relay(h.idx, to, func() {
+	n.relay(h.idx, to, m, func() {
 		r := w.hosts[to]
 		if !r.up || r.boot != boot || r.lead == nil {
 			return // the connection was to another process
@@ -295,7 +306,7 @@ func (n *network) control(h *host, to leader.Peer, m ring.Message) {
 		return
 	}
 	msg := n.recode(m)
-	n.relay(h.idx, i, func() {
+	n.relay(h.idx, i, m, func() {
 		r := w.hosts[i]
 		if !r.up || r.boot != to.Boot {
 			return
@@ -316,17 +327,17 @@ func (n *network) probe(i int, peer leader.Peer, done func(leader.Reach)) {
 		return
 	}
 	w.at(w.between(200*us, 3*ms), -1, func() {
-		r := w.hosts[to]
+		r, took := w.hosts[to], n.roundTrip(i, to, 0)
 		switch {
 		case !n.linked(i, to) && n.rejects:
 			w.at(ms, i, func() { done(leader.ConnRefused) })
 			return
-		case !n.linked(i, to) || n.slow[i][to] > w.now || n.slow[to][i] > w.now:
+		case took > 400*ms || n.slow[i][to] > w.now || n.slow[to][i] > w.now:
 		case !r.up, peer.Addr != "" && peer.Addr != r.addr, r.awake() && r.boot != peer.Boot:
 			w.at(ms, i, func() { done(leader.ConnRefused) })
 			return
 		case r.awake() && r.boot == peer.Boot:
-			w.at(ms, i, func() { done(leader.Reached) })
+			w.at(ms+took, i, func() { done(leader.Reached) })
 			return
 		}
 		timeout := 500 * ms

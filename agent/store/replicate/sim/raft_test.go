@@ -22,6 +22,9 @@ type raft struct {
 	lost    int64
 	pending *proposal
 	history []*ring.Table // every table, for the checks
+
+	sick      []leader.Sick        // as the latest leader has announced them
+	abandoned map[int]*ring.Change // by host: it has given up this write, which may reach its log all the same
 }
 
 type proposal struct {
@@ -31,18 +34,46 @@ type proposal struct {
 }
 
 func (r *raft) init(w *world) {
-	r.w, r.table, r.leader = w, &ring.Table{}, -1
+	r.w, r.table, r.leader, r.abandoned = w, &ring.Table{}, -1, map[int]*ring.Change{}
 }
 
 // quorum reports whether host i reaches a majority.
 func (r *raft) quorum(i int) bool {
 	n, voters := 0, cmp.Or(r.w.voters, r.w.members)
 	for j, h := range r.w.hosts {
-		if j < voters && h.awake() && r.w.net.linked(i, j) {
+		if j < voters && h.awake() && r.w.net.carriesHeartbeats(i, j) {
 			n++
 		}
 	}
 	return i < voters && r.w.hosts[i].awake() && n > voters/2
+}
+
+// round returns how much longer than usual it takes until a majority has answered host i. It includes the disks
+// if the message is an entry.
+func (r *raft) round(i, entry int) int64 {
+	var times []int64
+	for j, h := range r.w.hosts[:cmp.Or(r.w.voters, r.w.members)] {
+		if h.awake() && r.w.net.linked(i, j) {
+			times = append(times, r.w.net.roundTrip(i, j, entry)+h.fsync*int64(min(entry, 1)))
+		}
+	}
+	slices.Sort(times)
+	if most := cmp.Or(r.w.voters, r.w.members) / 2; most < len(times) {
+		return times[most]
+	}
+	return 0 // the caller finds that there is no quorum
+}
+
+// stepDown ends a term without a hand-over. The others notice the missing heartbeats.
+func (r *raft) stepDown(l *term) {
+	if l.h.lead == l {
+		l.h.lead = nil
+	}
+	if r.term == l.number && r.leader == l.h.idx {
+		r.leader, r.lost = -1, r.w.now+r.w.between(600*ms, 1500*ms)
+		l.h.mutedUntil = r.w.now + 5*sc
+		r.w.logf("m%d steps down", l.h.idx)
+	}
 }
 
 // manage replaces a leader that has lost its majority.
@@ -69,7 +100,7 @@ func (r *raft) elect(not int) {
 	w := r.w
 	var able []int
 	for i := range w.hosts {
-		if i != not && r.quorum(i) {
+		if i != not && r.quorum(i) && w.hosts[i].mutedUntil <= w.now && w.hosts[i].fsync < sc {
 			able = append(able, i)
 		}
 	}
@@ -80,6 +111,10 @@ func (r *raft) elect(not int) {
 	if p := r.pending; p != nil && p.heard[next] && w.chance(0.5) {
 		r.commit(p.change) // it was in the new leader's log
 	}
+	if c := r.abandoned[next]; c != nil {
+		r.commit(c)
+	}
+	clear(r.abandoned)
 	r.pending = nil
 	r.term++
 	r.leader, r.lost = next, 0
@@ -174,7 +209,7 @@ func (r *raft) commit(c *ring.Change) bool {
 // follow sends the table to a host's Raft server, which gives it to the Node.
 func (r *raft) follow(h *host) {
 	w := r.w
-	if !h.up || r.leader < 0 || !w.net.linked(r.leader, h.idx) {
+	if !h.up || r.leader < 0 || !w.net.linked(r.leader, h.idx) || w.net.sick[r.leader][h.idx].name != "" || h.fsync > 0 && r.leader != h.idx {
 		return
 	}
 	t, boot := r.table, h.boot
@@ -197,6 +232,8 @@ type term struct {
 	core     *leader.Core
 	seen     []leader.GossipMember
 	lookedAt int64
+	sick     []leader.Sick
+	writes   int64 // until when its disk blocks Raft
 }
 
 func (w *world) leaderParams() leader.Params {
@@ -209,7 +246,7 @@ func newTerm(h *host, number uint64) *term {
 	w := h.w
 	l := &term{h: h, number: number}
 	l.core = leader.New(leader.Options{
-		Params: w.leaderParams(), Self: h.id, Term: number, Elected: time.Duration(h.mono()), Table: w.raft.table,
+		Params: w.leaderParams(), Self: h.id, Term: number, Elected: time.Duration(h.mono()), Table: w.raft.table, Sick: w.raft.sick,
 		Cluster: leader.Cluster{
 			Expect: w.first(), ID: [16]byte{1, 2, 3}, Keys: []ring.Key{w.load.key},
 			Settings: ring.Settings{Replicas: w.replicas, Refuse: w.refuse, MinCopies: w.minCopies(), ReapAfter: w.reapAfter, StallTimeout: w.stallTimeout(), Disk: w.disk, Backend: w.backendID(), AlwaysLoad: w.alwaysLoad},
@@ -275,6 +312,9 @@ func (l *term) step(ev leader.Event) {
 	w := l.h.w
 	actions := l.core.Step(time.Duration(l.h.mono()), ev)
 	w.addToTrace(-1, l.h.idx, len(actions))
+	if _, ok := ev.(leader.Tick); ok {
+		defer l.checkHolds()
+	}
 	for _, a := range actions {
 		switch a := a.(type) {
 		case leader.Send:
@@ -288,9 +328,15 @@ func (l *term) step(ev leader.Event) {
 			w.net.probe(l.h.idx, a.Who, func(r leader.Reach) { l.stepIfLeading(leader.Probed{Who: who, Result: r}) })
 		case leader.ProbeVia:
 			l.ask(a)
+		case leader.Test:
+			l.test(a)
+		case leader.Announce:
+			l.announce(a.Sick)
 		case leader.Resign:
-			if l.leads() {
+			if l.leads() && w.raft.round(l.h.idx, 0) == 0 && w.raft.pending == nil {
 				w.raft.elect(l.h.idx)
+			} else {
+				w.at(sc, l.h.idx, func() { w.raft.stepDown(l) })
 			}
 		case leader.Note:
 			w.logf("leader m%d: %+v", l.h.idx, a)
@@ -312,8 +358,9 @@ func (l *term) leads() bool {
 
 func (l *term) verify(batch uint64) {
 	w := l.h.w
-	w.at(w.between(100*us, 3*ms), -1, func() {
-		ok := l.leads()
+	wait := max(l.writes-w.now, 0) + w.raft.round(l.h.idx, 0)
+	w.at(w.between(100*us, 3*ms)+min(wait, 2*sc), -1, func() {
+		ok := l.leads() && wait < 2*sc
 		d := w.between(100*us, 3*ms)
 		if !ok {
 			d = w.between(100*ms, 500*ms)
@@ -332,8 +379,19 @@ func (l *term) propose(c *ring.Change) {
 	if r.term == l.number && r.leader == l.h.idx {
 		r.pending = p
 	}
-	w.at(w.between(500*us, 15*ms), -1, func() {
-		known := l.leads() && r.pending == p
+	wait := l.h.fsync + r.round(l.h.idx, 10*packetSize)
+	l.writes = w.now + l.h.fsync
+	if l.h.fsync > sc && r.round(l.h.idx, 1) < 300*ms { // the other voters' disks work
+		w.at(sc, l.h.idx, func() {
+			if r.pending == p {
+				r.pending, r.abandoned[l.h.idx] = nil, c
+			}
+			r.stepDown(l)
+		})
+		return
+	}
+	w.at(w.between(500*us, 15*ms)+min(wait, 10*sc), -1, func() {
+		known := l.leads() && r.pending == p && wait < 10*sc
 		ok := false
 		if known {
 			r.pending = nil
@@ -388,6 +446,8 @@ type gossip struct {
 	timeout   int64
 	sentAlive []ring.Incarnation
 	sentAt    int64
+	toldAt    int64 // when gossip last brought the leader's verdict on it
+	isOut     bool  // it has heard that the leader keeps it out
 }
 
 func (g *gossip) init(h *host) {
@@ -417,6 +477,7 @@ func (g *gossip) tick() {
 		h.lead.updateView()
 	}
 	g.updateAlive()
+	g.obey()
 	r := &w.raft
 	if r.leader >= 0 && (r.leader == h.idx || w.relays || w.chance(0.4)) && slices.Contains(w.connected(h.idx), r.leader) {
 		if h.leader < 0 {
@@ -468,7 +529,7 @@ func (w *world) connected(from int) []int {
 	list := []int{from}
 	for k := 0; k < len(list); k++ {
 		for j, o := range w.hosts {
-			if !seen[j] && o.awake() && w.net.linked(list[k], j) {
+			if !seen[j] && o.awake() && w.net.gossips(list[k], j) {
 				seen[j] = true
 				list = append(list, j)
 			}

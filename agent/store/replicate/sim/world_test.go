@@ -247,6 +247,7 @@ type host struct {
 	rate    float64 // of its clock
 	offset  int64
 	wallOff int64 // milliseconds
+	fsync   int64 // how long its sick disk takes; 0: it is healthy
 
 	node       *replicate.Node
 	out        replica.Out
@@ -256,6 +257,7 @@ type host struct {
 	leaving    bool        // as ending, but for good
 	awayUntil  int64       // a long absence ends then
 	slowUntil  int64       // an owner has reported it as slow: until then the leader may drop its copies
+	mutedUntil int64       // until then it stands in no election
 	detachedAt int64       // when it was without a leader for the last time, in serve mode
 	granted    int64       // true time at which its last grant ends
 	reads      uint64      // Stats.Reads and Writes after its last step

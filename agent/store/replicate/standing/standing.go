@@ -42,7 +42,7 @@ func Pace(t *ring.Table) time.Duration { return time.Duration(1 + len(t.Members)
 // Standing is one member's state. Its times are nanoseconds on the member's own clock.
 type Standing struct {
 	alone      bool
-	withheld   bool
+	withheld   int  // for so many reasons
 	awaiting   bool // see SetAwaiting
 	started    int64
 	leaseUntil int64
@@ -123,10 +123,14 @@ func (s *Standing) OnContact(at, now int64) bool {
 	return true
 }
 
-// Withhold keeps the member from serving alone, or allows that again. It reports whether the member stops
+// Withhold adds a reason that keeps the member from serving alone, or takes one back. It reports whether the member stops
 // being alone.
 func (s *Standing) Withhold(on bool, now int64) bool {
-	s.withheld = on
+	if on {
+		s.withheld++
+	} else {
+		s.withheld--
+	}
 	return s.OnContact(now, now)
 }
 
@@ -169,7 +173,7 @@ func (s *Standing) OnPause(d time.Duration) {
 // Tick has a member in serve mode begin to serve alone when that is due, and follows its side. It reports
 // whether either has changed.
 func (s *Standing) Tick(now int64, t *ring.Table, self ring.Incarnation) (changed bool) {
-	if s.pace = Pace(t); !s.alone && (s.withheld || s.awaiting || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
+	if s.pace = Pace(t); !s.alone && (s.withheld > 0 || s.awaiting || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
 		return false
 	}
 	var side []ring.Incarnation

@@ -1,0 +1,130 @@
+package leader
+
+import (
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// sickness is what the leader has concluded about a run (rules L2b and L2c).
+type sickness struct {
+	sickAt   time.Duration // since when it is up, and explains two bad links
+	why      string
+	isSpare  bool          // it is sick or down, and the cluster can do without it
+	missedAt time.Duration // when gossip last took it for dead
+
+	hold      time.Duration // the length of its latest hold; 0: it could return at once
+	heldUntil time.Duration
+	backAt    time.Duration // when it last came back
+
+	testing   bool
+	testSent  time.Duration
+	testFault string // why it has failed its last test
+}
+
+func noSickness() sickness {
+	return sickness{sickAt: never, missedAt: never, heldUntil: never, backAt: never, testSent: never}
+}
+
+// isHeld reports whether a member that is down may not return yet.
+func (c *Core) isHeld(now time.Duration, r *run) bool {
+	return now < r.heldUntil && r.isSpare && c.trouble.allowsHolds
+}
+
+// earnsHold reports whether a member has done more than to fall silent once: it has failed again soon after it came
+// back, or a link was already bad at the time when it was last known to run.
+func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
+	earns := r.isRelapse(now, &c.p)
+	c.eachComplaint(r, func(x *complaint) { earns = earns || x.isBad(now) && x.badSince < ran })
+	return earns
+}
+
+func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
+	return now-s.backAt < p.Relapse+s.hold
+}
+
+// beginHold is called when a member was marked down. Each relapse doubles its hold. Members of the previous release
+// cannot be tested, so their holds do not grow.
+func (c *Core) beginHold(now time.Duration, r *run) {
+	switch {
+	case !c.earnsHold(now, r, max(r.heard, r.reached)):
+		r.hold = 0
+	case r.isRelapse(now, &c.p) && c.table.Speaks(member.Protocol7):
+		r.hold = min(max(2*r.hold, c.p.Hold), c.p.MaxHold)
+	default:
+		r.hold = c.p.Hold
+	}
+	if r.heldUntil = now + r.hold; r.sickAt == never && r.isRelapse(now, &c.p) {
+		r.why = "it has stopped responding again soon after its return"
+	}
+}
+
+// endHold is called when a member is no longer down.
+func (s *sickness) endHold(now time.Duration) {
+	s.backAt, s.heldUntil, s.why, s.testFault = now, never, "", ""
+}
+
+// inheritHolds continues the holds of an earlier leader, until their members have passed this one's tests.
+func (c *Core) inheritHolds(now time.Duration, verdicts []Sick) {
+	for _, s := range verdicts {
+		if m := c.table.ByID(s.ID); m != nil && m.Boot == s.Boot && m.State == ring.Down && s.Hold > 0 {
+			r := c.run(m.Num)
+			r.hold, r.heldUntil = min(s.Hold, c.p.MaxHold), now+c.p.Hold
+			r.why, _, _ = strings.Cut(s.Why, "; ")
+		}
+	}
+}
+
+// excuseSilence is called when a member asks for a lease after a silence. Work that has waited meanwhile shows only
+// that it was paused or cut off.
+func (c *Core) excuseSilence(now time.Duration, r *run) {
+	isDown := r.downAt != never
+	if isDown && r.hold > 0 { // it could not be tested meanwhile
+		r.heldUntil = max(r.heldUntil, now+c.p.Hold)
+		return
+	}
+	if !isDown && c.earnsHold(now, r, r.asked) {
+		return
+	}
+	isAccused := isDown || r.sickAt != never || c.gossip.isDead(c.table.Member(r.incarnation.Num))
+	c.eachComplaint(r, func(x *complaint) {
+		if x.waited = 0; isAccused {
+			x.badUntil = never
+		}
+	})
+	if isAccused {
+		r.sickAt, r.hold, r.backAt = never, 0, now
+	}
+}
+
+// testGap is the time between two tests of a member.
+const testGap = time.Second
+
+// testSick tests the members that are held or named. One that is held returns when it has failed no test for
+// Params.Hold. For the others, the result only tells operators what is wrong.
+func (c *Core) testSick(now time.Duration) {
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		r := c.run(m.Num)
+		if !c.table.Speaks(member.Protocol7) || !c.isNamed(now, m, r) || r.testing || now-r.testSent < testGap {
+			continue
+		}
+		r.testing, r.testSent = true, now
+		c.do(Test{Who: c.peer(m.Num), Disk: c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
+	}
+}
+
+func (c *Core) onTested(now time.Duration, ev Tested) {
+	r := c.current(ev.Who)
+	if r == nil {
+		return
+	}
+	if r.testing = false; ev.Fault == "" {
+		return
+	}
+	if r.testFault = ev.Fault; r.hold > 0 && r.downAt != never {
+		r.heldUntil = max(r.heldUntil, now+c.p.Hold)
+	}
+}

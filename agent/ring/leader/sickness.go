@@ -1,0 +1,209 @@
+package leader
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// trouble is what the bad links show about the cluster as a whole.
+type trouble struct {
+	isGeneral    bool // more than half of the members are affected, so moving anything would make it worse
+	isMinor      bool // sick members explain all bad links, and are fewer than half of those that run
+	mostRun      bool // fewer than half of the members are down or dead
+	allowsHolds  bool // at most a third of all members are blamed or down
+	isLeaderSick bool
+}
+
+// judge finds the members that are sick (rule L2b), and the ones that the cluster can do without.
+func (c *Core) judge(now time.Duration) {
+	bad, fresh := c.links(now)
+	members, absent, ailing := 0, 0, 0
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		if c.isReaped(now, m) && c.gossip.isDead(m) { // machines that were replaced stay in the table
+			continue
+		}
+		if members++; c.isAbsent(now, m) {
+			r := c.run(m.Num)
+			absent++
+			if !c.gossip.isDead(m) && slices.ContainsFunc(bad, func(l link) bool { return l.touches(r) }) {
+				ailing++
+			}
+		}
+	}
+	sick, blamed := c.blame(now, bad)
+	_, affected := c.blame(now, fresh) // if all are slow, their links do not turn bad at the same moment
+	c.trouble = trouble{
+		isGeneral: 2*(ailing+affected) > members, isMinor: 2*blamed < members-absent && len(sick) == blamed,
+		mostRun: 2*absent < members, allowsHolds: 3*(absent+blamed) <= members,
+	}
+	if 2*blamed > members && !c.trouble.isGeneral { // general trouble has ended, and its last links would accuse whoever recovered last
+		for _, l := range bad {
+			l.from.complaint(l.about, l.symptom).badUntil = never
+		}
+		sick = nil
+	}
+	for _, r := range c.runs {
+		switch {
+		case !slices.Contains(sick, r) || c.trouble.isGeneral:
+			r.sickAt = never
+		case r.sickAt == never:
+			r.sickAt, r.why, r.testFault = now, c.describe(r, bad), ""
+		}
+	}
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		r := c.run(m.Num)
+		r.isSpare = (r.sickAt != never || m.State == ring.Down) && c.canDoWithout(now, m)
+		if c.gossip.isDead(m) {
+			r.missedAt = now
+		}
+		if m.ID == c.self {
+			c.trouble.isLeaderSick = r.sickAt != never || c.isHeld(now, r)
+			c.resignIfSick(now, r)
+		}
+	}
+}
+
+// isAbsent reports whether a member is down, or seems to be dead. On a lossy link gossip also gives up the living.
+func (c *Core) isAbsent(now time.Duration, m *ring.Member) bool {
+	r := c.run(m.Num)
+	return m.State == ring.Down || c.isDead(now, r) || c.gossip.isDead(m) && now-r.heard > c.p.Heard
+}
+
+// blame finds a few members that explain all bad links, and returns their number. Those that explain two or more
+// are sick. One bad link does not show which of its ends is at fault, and an absent member explains all of its own.
+func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed int) {
+	against, accusers := map[*run]map[*run]bool{}, map[*run]int{} // the other ends of the links that count against a member
+	for i := range c.table.Members {
+		if m := &c.table.Members[i]; len(links) > 0 && !c.isAbsent(now, m) {
+			against[c.run(m.Num)] = map[*run]bool{}
+		}
+	}
+	for _, l := range links {
+		if against[l.from] == nil || against[l.to] == nil {
+			continue
+		}
+		against[l.to][l.from] = true
+		if accusers[l.to]++; l.isShared {
+			against[l.from][l.to] = true
+		}
+	}
+	for ; ; blamed++ {
+		var worst *run
+		for i := range c.table.Members {
+			if r := c.run(c.table.Members[i].Num); cmp.Or(len(against[r])-len(against[worst]), accusers[r]-accusers[worst]) > 0 {
+				worst = r
+			}
+		}
+		if len(against[worst]) == 0 {
+			return sick, blamed
+		}
+		if len(against[worst]) >= 2 {
+			sick = append(sick, worst)
+		}
+		delete(against, worst)
+		for _, others := range against {
+			delete(others, worst)
+		}
+	}
+}
+
+// canDoWithout reports whether all slots can be served and written without a member.
+func (c *Core) canDoWithout(now time.Duration, m *ring.Member) bool {
+	var sound []ring.Incarnation
+	for i := range c.table.Members {
+		o := &c.table.Members[i]
+		if o != m && !o.Witness && !c.isAbsent(now, o) && c.run(o.Num).sickAt == never {
+			sound = append(sound, o.Incarnation())
+		}
+	}
+	for h := range c.table.Slots {
+		s := &c.table.Slots[h]
+		if s.InSyncHas(m.Incarnation()) && !slices.ContainsFunc(sound, s.InSyncHas) {
+			return false
+		}
+	}
+	return len(sound) >= int(c.table.Settings.MinCopies)
+}
+
+// isCondemned reports whether a member will be marked down for being sick. It gets no more leases.
+func (c *Core) isCondemned(r *run) bool {
+	return r.sickAt != never && r.isSpare && (c.trouble.allowsHolds || c.trouble.isMinor) && !c.trouble.isLeaderSick
+}
+
+// confirmation is how long a member is sick before that has consequences. Meanwhile the trouble may turn out to be general.
+const confirmation = 500 * time.Millisecond
+
+// resignIfSick has a sick leader give way. It judges nobody, since all that it sees passes its own links and disk.
+func (c *Core) resignIfSick(now time.Duration, self *run) {
+	if c.trouble.isLeaderSick && now-self.sickAt >= confirmation && now-c.resigned >= 2*c.p.Heard {
+		c.resigned = now
+		c.do(Resign{self.why})
+	}
+}
+
+// Sick is the leader's verdict on a member that runs, but does not finish its work.
+type Sick struct {
+	ID   member.ID
+	Boot member.Boot
+	Why  string
+	// IsOut means that the member is down, and that everybody should avoid it. Otherwise the cluster needs it.
+	IsOut bool `json:",omitempty"`
+	// Hold is the length of its present hold, for the next leader.
+	Hold time.Duration `json:",omitempty"`
+}
+
+// namedAfter is how long gossip needs at most to find a dead member. Until then one that is silent may be dead.
+const namedAfter = 3 * time.Second
+
+// announce publishes the verdicts when they have changed.
+func (c *Core) announce(now time.Duration) {
+	var list []Sick
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		r := c.run(m.Num)
+		if !c.isNamed(now, m, r) {
+			continue
+		}
+		s := Sick{ID: m.ID, Boot: m.Boot, Why: cmp.Or(r.why, "it does not respond to the leader")}
+		if r.testFault != "" {
+			s.Why += "; " + r.testFault
+		}
+		switch {
+		case m.State != ring.Down || !r.isSpare || !c.table.Speaks(member.Protocol7):
+		case c.trouble.allowsHolds:
+			s.IsOut, s.Hold = true, r.hold
+		default: // it may return, and may be unable to
+			s.IsOut = c.trouble.mostRun && now-r.downAt >= c.p.Heard
+		}
+		if !slices.ContainsFunc(c.announced, func(old Sick) bool {
+			return old.Boot == s.Boot && strings.Contains(old.Why, "; ") == (r.testFault != "")
+		}) {
+			c.do(Note{Kind: NoteSick, Num: m.Num, Name: m.Name, Why: s.Why})
+		}
+		list = append(list, s)
+	}
+	if !slices.Equal(list, c.announced) || !c.hasAnnounced {
+		c.announced, c.hasAnnounced = list, true
+		c.do(Announce{list})
+	}
+}
+
+// isNamed reports whether operators and the other members should hear that a member is sick.
+func (c *Core) isNamed(now time.Duration, m *ring.Member, r *run) bool {
+	switch {
+	case m.State != ring.Down:
+		return r.sickAt != never && now-r.sickAt >= namedAfter
+	case c.gossip.isDead(m): // on a lossy link gossip wavers
+		return r.hold > 0 && c.silence(now, r) < c.p.Hold && !r.ended
+	case r.hold > 0:
+		return true
+	}
+	return !r.ended && now-max(min(r.asked, r.downAt), r.added, r.missedAt, c.resumed) >= namedAfter
+}

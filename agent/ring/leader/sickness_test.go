@@ -1,0 +1,313 @@
+package leader
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// complain has each of some members find the others slow. It replaces all earlier complaints.
+func (s *stage) complain(links ...[2]int) {
+	for _, p := range s.peers {
+		p.slow = nil
+	}
+	for _, l := range links {
+		s.peer(l[0]).slow = append(s.peer(l[0]).slow, l[1])
+	}
+}
+
+func (s *stage) allDown() (list []int) {
+	for i := range s.peers {
+		if s.state(i+1) == ring.Down {
+			list = append(list, i+1)
+		}
+	}
+	return list
+}
+
+// holdThird has the leader hold the third member, whose links then recover.
+func (s *stage) holdThird() {
+	s.t.Helper()
+	s.complain([2]int{1, 3}, [2]int{2, 3})
+	s.until(4*time.Second, "down", s.down(3))
+	s.complain()
+}
+
+func (s *stage) untilThirdIsBack() time.Duration {
+	s.t.Helper()
+	return s.until(10*time.Minute, "back", func() bool { return s.state(3) != ring.Down })
+}
+
+func TestJudge_whoIsSick(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		members int
+		links   [][2]int
+		want    []int
+	}{
+		"one link":                  {3, [][2]int{{2, 3}, {3, 2}}, nil},
+		"two complain":              {3, [][2]int{{1, 3}, {2, 3}}, []int{3}},
+		"it complains":              {3, [][2]int{{3, 1}, {3, 2}}, []int{3}},
+		"one complaint each way":    {3, [][2]int{{3, 1}, {2, 3}}, []int{3}},
+		"all are slow":              {3, [][2]int{{1, 2}, {2, 3}, {3, 1}}, nil},
+		"two members":               {2, [][2]int{{1, 2}, {2, 1}}, nil},
+		"a slow disk among five":    {5, [][2]int{{1, 3}, {2, 3}}, []int{3}},
+		"two neighbours among nine": {9, [][2]int{{2, 4}, {3, 4}, {3, 5}, {4, 5}, {6, 5}, {6, 4}}, []int{4, 5}},
+		"two equal zones":           {4, [][2]int{{1, 2}, {2, 3}, {3, 4}, {4, 1}}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStage(t, c.members)
+			s.complain(c.links...)
+			if s.run(5 * time.Second); !slices.Equal(s.allDown(), c.want) {
+				t.Errorf("down: %v; verdicts: %+v", s.allDown(), s.sick)
+			}
+		})
+	}
+}
+
+func TestJudge_frequentStallsAddUp(t *testing.T) {
+	t.Parallel()
+	for between, want := range map[time.Duration][]int{time.Second: {3}, 5 * time.Second: nil} {
+		s := newStage(t, 3)
+		for range 6 {
+			s.complain([2]int{1, 3}, [2]int{2, 3})
+			s.run(600 * ms)
+			s.complain()
+			s.run(between)
+		}
+		if !slices.Equal(s.allDown(), want) {
+			t.Errorf("with %v between stalls, these are down: %v", between, s.allDown())
+		}
+	}
+}
+
+func TestJudge_aLinkThatWorksAgainAccusesNobody(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	for _, other := range []int{1, 2} {
+		s.complain([2]int{3, other})
+		s.run(6 * time.Second)
+		s.complain()
+		if s.until(10*time.Second, "settled", s.settled); s.state(3) != ring.Up || slices.ContainsFunc(s.notes, func(n Note) bool { return n.Kind == NoteDown }) {
+			t.Fatalf("%+v", s.notes)
+		}
+	}
+}
+
+func TestJudge_namesTheEvidence(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.peer(3).fault = "its disk is slow"
+	s.holdThird()
+	s.run(time.Second)
+	if len(s.sick) != 1 || !s.sick[0].IsOut || !strings.Contains(s.sick[0].Why, "m1 and m2") || !strings.Contains(s.sick[0].Why, "its disk is slow") {
+		t.Errorf("%+v", s.sick)
+	}
+}
+
+func TestJudge_aSickLeaderGivesWayAndJudgesNobody(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	before := s.table
+	s.complain([2]int{1, 2}, [2]int{1, 3})
+	s.until(3*time.Second, "it resigns", func() bool { return s.resigned })
+	if s.table != before {
+		t.Errorf("it has changed the table: %+v", s.notes)
+	}
+}
+
+func TestJudge_twoSilentMembersDoNotAccuseTheLeaderOfMany(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 9)
+	s.peer(4).renews, s.peer(7).renews = false, false
+	s.run(3 * time.Second)
+	s.peer(4).renews, s.peer(7).renews = true, true
+	if s.run(3 * time.Second); s.resigned || s.allDown() != nil {
+		t.Errorf("resigned: %v, down: %v", s.resigned, s.allDown())
+	}
+}
+
+func TestHold_needsTheClusterToDoWithoutTheMember(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(t *testing.T) *stage{
+		"it has the last replica": func(t *testing.T) *stage {
+			return newStage(t, 3, func(o *Options) { o.Cluster.Settings.Replicas = 0 })
+		},
+		"too few would remain for a write": func(t *testing.T) *stage {
+			s := newStage(t, 3, refuse)
+			s.peer(1).Witness = true
+			s.look()
+			s.run(20 * time.Second)
+			return s
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := prepare(t)
+			s.complain([2]int{1, 3}, [2]int{2, 3})
+			if s.run(8 * time.Second); s.state(3) == ring.Down || len(s.sick) != 1 || s.sick[0].IsOut {
+				t.Errorf("it is %v; verdicts: %+v", s.state(3), s.sick)
+			}
+		})
+	}
+}
+
+// Two of five may not be kept out. But a sick owner must not keep slots that it cannot write.
+func TestJudge_besideADeadMemberASickOneOnlyLosesItsSlots(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 5)
+	s.kill(5)
+	s.gossip(5, member.Failed)
+	s.run(5 * time.Second)
+	s.complain([2]int{3, 1}, [2]int{3, 2}, [2]int{3, 4})
+	s.until(4*time.Second, "down", s.down(3))
+	s.complain()
+	if took := s.untilThirdIsBack(); took > time.Second {
+		t.Errorf("back after %v", took)
+	}
+	s.run(5 * time.Second)
+	for h, slot := range s.table.Slots {
+		if slot.InSyncHas(s.holder(3)) || slices.Contains(slot.Learners, s.holder(3)) {
+			t.Fatalf("writes of slot %d wait for it", h)
+		}
+	}
+	s.until(time.Minute, "settled", s.settled)
+}
+
+func TestJudge_twoOfFiveThatCannotReturnAreAvoided(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 5)
+	s.peer(3).renews, s.peer(4).renews = false, false
+	s.complain([2]int{2, 3}, [2]int{5, 3}, [2]int{2, 4}, [2]int{5, 4})
+	if s.run(6 * time.Second); len(s.sick) != 2 || !s.sick[0].IsOut || !s.sick[1].IsOut {
+		t.Errorf("down: %v; verdicts: %+v", s.allDown(), s.sick)
+	}
+	s.peer(3).renews, s.peer(4).renews = true, true
+	s.complain()
+	s.until(time.Second, "both are back", func() bool { return s.allDown() == nil })
+}
+
+func TestJudge_generalTroubleLeavesNoEvidence(t *testing.T) {
+	t.Parallel()
+	for _, staysSlow := range []bool{false, true} {
+		s := newStage(t, 3)
+		s.complain([2]int{1, 2}, [2]int{2, 1}, [2]int{1, 3}, [2]int{2, 3})
+		s.run(3 * time.Second)
+		s.complain([2]int{1, 3}, [2]int{2, 3})
+		if staysSlow {
+			s.until(3*time.Second, "down", s.down(3))
+			continue
+		}
+		s.run(900 * ms)
+		s.complain()
+		if s.run(15 * time.Second); len(s.notes) > 0 {
+			t.Errorf("the member that has recovered last: %+v", s.notes)
+		}
+	}
+}
+
+func TestJudge_aMemberThatReturnsIsNotCalledSick(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.cut(3)
+	s.gossip(3, member.Failed)
+	s.run(20 * time.Second)
+	s.gossip(3, member.Alive)
+	if s.run(2 * time.Second); len(s.sick) > 0 {
+		t.Errorf("as soon as gossip sees it: %+v", s.sick)
+	}
+	if s.run(2 * time.Second); len(s.sick) != 1 || !s.sick[0].IsOut {
+		t.Errorf("when only gossip has seen it for long: %+v", s.sick)
+	}
+}
+
+func TestHold_lastsWhileTestsFail(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.peer(3).fault = "slow"
+	s.holdThird()
+	s.run(time.Minute)
+	s.elect(time.Hour)
+	if s.run(time.Minute); s.state(3) != ring.Down || len(s.sick) != 1 || !strings.Contains(s.sick[0].Why, "m1 and m2") {
+		t.Fatalf("it is %v; verdicts: %+v", s.state(3), s.sick)
+	}
+	s.peer(3).fault = ""
+	if took := s.untilThirdIsBack(); took < 9*time.Second || took > 12*time.Second {
+		t.Errorf("back after %v", took)
+	}
+	if s.run(time.Second); len(s.sick) > 0 {
+		t.Errorf("verdicts: %+v", s.sick)
+	}
+}
+
+func TestHold_endsWhenAnotherMemberFails(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 5)
+	s.peer(3).fault = "slow"
+	s.holdThird()
+	s.kill(5)
+	s.gossip(5, member.Failed)
+	if took := s.untilThirdIsBack(); took > 2*time.Second {
+		t.Errorf("back after %v", took)
+	}
+}
+
+func TestHold_doublesWithEachRelapse(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	for _, want := range []time.Duration{10, 20, 40, 80, 160, 300, 300, 0, 10} {
+		if want == 0 {
+			s.run(7 * time.Minute)
+			continue
+		}
+		s.holdThird()
+		if took := s.untilThirdIsBack(); (took - want*time.Second).Abs() > 2*time.Second {
+			t.Errorf("back after %v instead of %d s", took, want)
+		}
+		s.run(time.Second)
+	}
+}
+
+func TestHold_onlyASecondPauseEarnsOne(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3, refuse)
+	for _, wantHold := range []bool{false, true} {
+		s.peer(3).renews = false
+		s.holdThird()
+		s.peer(3).renews = true
+		if took := s.untilThirdIsBack(); took > time.Second != wantHold {
+			t.Errorf("back after %v", took)
+		}
+		if s.run(5 * time.Second); s.allDown() != nil {
+			t.Errorf("old evidence has taken out %v", s.allDown())
+		}
+	}
+}
+
+// Members of the previous release know neither tests nor verdicts.
+func TestHold_beginsWithProtocol7(t *testing.T) {
+	t.Parallel()
+	s := &stage{t: t, table: &ring.Table{}, learns: true}
+	for i := range 3 {
+		s.join(i + 1).Protocols.Max = member.Protocol6
+	}
+	s.o = newStage(t, 3).o
+	s.elect(0)
+	s.run(15 * time.Second)
+	s.peer(3).fault = "it knows no such method"
+	for range 2 {
+		s.holdThird()
+		if s.run(time.Second); len(s.sick) != 1 || s.sick[0].IsOut {
+			t.Errorf("verdicts: %+v", s.sick)
+		}
+		if took := s.untilThirdIsBack(); took > 10*time.Second {
+			t.Errorf("back after %v", took)
+		}
+		s.run(time.Second)
+	}
+}

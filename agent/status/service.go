@@ -1,0 +1,76 @@
+package status
+
+import (
+	"github.com/rondel-project/rondel/agent/lifecycle"
+)
+
+// Service answers whether this agent serves. The proxy, virtual IPs, /health and `rondel health` all follow it.
+type Service struct {
+	Level Level
+	// Why is the reason for the level, and "" if the agent serves.
+	Why string
+}
+
+// Level says how much an agent can do for users. Each level has the consequences of those after it.
+type Level int
+
+// The levels, the worst first.
+const (
+	// NoSessions means that the instances here are withdrawn, since they could not reach their sessions.
+	NoSessions Level = iota
+	// Unfit means that the agent has a fault of its own, and gives up its virtual IPs.
+	Unfit
+	// Impaired means that /health fails. Another agent would not do better, or is about to take over.
+	Impaired
+	// Serves means that new visitors get a session.
+	Serves
+)
+
+// Service returns whether this agent serves, without asking an external store. It does not block.
+func (s *Status) Service() Service { return s.service("") }
+
+// Unserving implements httpapi.Process.
+func (s *Status) Unserving() []string {
+	if why := s.service(s.backendProblem()).Why; why != "" {
+		return []string{why}
+	}
+	return nil
+}
+
+func (s *Status) service(backendProblem string) Service {
+	found := s.firstProblem(backendProblem)
+	switch state := s.Lifecycle.State(); { // other problems then follow from this
+	case state >= lifecycle.Stopping:
+		return Service{min(found.Level, Impaired), "this agent is stopping"}
+	case state >= lifecycle.Leaving:
+		return Service{min(found.Level, Impaired), "this agent is leaving the cluster"}
+	}
+	return found
+}
+
+func (s *Status) firstProblem(backendProblem string) Service {
+	if why := s.Cluster.Sickness(); why != "" { // proxies avoid its instances, unless a service has no others
+		return Service{Unfit, why}
+	}
+	if why := s.Cluster.NoSessions(); why != "" {
+		return Service{NoSessions, why}
+	}
+	if s.Cluster.Roster.Condition(s.Cluster.Self).NoDescriptors {
+		return Service{Unfit, "this agent has no file descriptors left, and accepts no connections"}
+	}
+	if why := s.Frontend.Problem(); why != "" {
+		return Service{Unfit, why}
+	}
+	if backendProblem != "" {
+		return Service{Impaired, "new visitors get no session until the store of sessions accepts writes"}
+	}
+	if s.Redis != nil && !s.Sessions.ServesKeys() {
+		if why := s.Cluster.Awaited(); why != "" {
+			return Service{Impaired, why}
+		}
+	}
+	if s.Frontend.IsFull() {
+		return Service{Impaired, "new visitors wait: the proxy has reached proxy.limits.connections"}
+	}
+	return Service{Level: Serves}
+}

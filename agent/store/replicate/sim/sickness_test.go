@@ -1,0 +1,140 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// recover cures all members, and checks that they come to rest.
+func (w *world) recover() {
+	w.cure()
+	w.run(w.now + 8*sc)
+	if bad := w.rest(); bad != "" && !w.check.over() {
+		w.check.fail("V8: %s", bad)
+	}
+}
+
+// V20: from 8 s after one member has fallen sick, at most 3 % of the pages at the others are bad. No login is ever missing.
+// Chance decides when packet loss is noticed, so there that limit holds for all runs together, and five times it for each.
+func TestSim_oneSickMember(t *testing.T) {
+	var all pages
+	defer func() {
+		if all.bad*100 > 3*all.count {
+			t.Errorf("V20: in all runs together, %v", &all)
+		}
+	}()
+	eachSeed(t, 4, func(seed uint64) *world {
+		w := newWorld(sickScenario(seed, []int{3, 3, 5}[seed%3]))
+		w.run(3 * sc)
+		p, sick := w.logIn(60), w.hosts[w.raft.leader]
+		if seed%2 == 0 {
+			sick = w.other(sick)
+		}
+		s, out, in := w.anySickness()
+		w.infect(s, out, in, sick)
+		p.at, p.from = slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == sick }), w.now+8*sc
+		p.load(w.now + sickTime)
+		w.run(w.now + sickTime + 2*sc)
+		percent := 3
+		if s.loss > 0 {
+			percent *= 5
+		}
+		if all.bad, all.count = all.bad+p.bad, all.count+p.count; p.bad*100 > percent*p.count || p.missing > 0 {
+			w.check.fail("V20: %s, out %v, in %v, at the leader %v: %v", s.name, out, in, seed%2 != 0, p)
+		}
+		w.recover()
+		return w
+	})
+}
+
+// V1 and V8 hold through any sickness of a member, a zone or everybody, with all kinds of clients.
+func TestSim_sicknessAnywhere(t *testing.T) {
+	eachSeed(t, 6, func(seed uint64) *world {
+		s := sickScenario(seed, 1+int(seed%7))
+		s.length, s.zones, s.replicas = 20*time.Second, int(seed%3+1)%3*3/2, uint8(1+min(seed%5, 1))
+		w := newWorld(s)
+		w.run(3 * sc)
+		sick := w.hosts[:[]int{1, (w.members + 2) / 3, (w.members + 1) / 2, w.members}[w.rng.IntN(4)]]
+		kind, out, in := w.anySickness()
+		w.infect(kind, out, in, sick...)
+		w.run(w.now + w.between(2*sc, 15*sc))
+		w.cure()
+		w.run(w.load.end)
+		if w.recover(); !w.check.over() {
+			w.check.final()
+		}
+		return w
+	})
+}
+
+// V21: nobody stays down for being slow if all are, or in a cluster of two.
+func TestSim_allSlow(t *testing.T) {
+	eachSeed(t, 10, func(seed uint64) *world {
+		s := sickScenario(seed, []int{2, 3, 5}[seed%3])
+		s.disk = true
+		w := newWorld(s)
+		w.run(3 * sc)
+		p, slow := w.logIn(60), w.hosts
+		if w.members == 2 {
+			slow = slow[1:]
+		}
+		w.infect(sickDisks[0], false, false, slow...)
+		p.load(w.now + sickTime)
+		for end := w.now + sickTime; w.now < end && !w.check.over(); w.run(w.now + sc) {
+			if i := slices.IndexFunc(w.raft.table.Members, func(m ring.Member) bool { return m.State == ring.Down }); i >= 0 || p.missing > 0 {
+				w.check.fail("V21: member %d is down; %v", i+1, p)
+			}
+		}
+		w.recover()
+		return w
+	})
+}
+
+// V21: after a single pause or blip, a member is back as soon as it is heard.
+func TestSim_onePauseEarnsNoHold(t *testing.T) {
+	eachSeed(t, 10, func(seed uint64) *world {
+		w := newWorld(sickScenario(seed, []int{3, 5}[seed%2]))
+		w.run(3 * sc)
+		p, h, d := w.logIn(60), w.hosts[w.rng.IntN(w.members)], w.between(500*ms, 5*sc)
+		p.at = slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o == h })
+		p.load(w.now + d + 6*sc)
+		[]fault{pause, isolate}[w.rng.IntN(2)](w, h, d)
+		w.run(w.now + d + 3*sc)
+		for range 3 {
+			if slices.ContainsFunc(w.raft.table.Members, func(m ring.Member) bool { return m.State == ring.Down }) || p.missing > 0 {
+				w.check.fail("V21: a member is down after m%d was away for %v; %v", h.idx, dur(d), p)
+			}
+			w.run(w.now + sc)
+		}
+		return w
+	})
+}
+
+// V20: a member that comes and goes for ten minutes returns only a few times.
+func TestSim_flappingMember(t *testing.T) {
+	eachSeed(t, 100, func(seed uint64) *world {
+		w := newWorld(sickScenario(seed, 3))
+		w.run(3 * sc)
+		p, h := w.logIn(60), w.hosts[w.rng.IntN(3)]
+		p.at = slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o == h })
+		end, first, up := w.now+600*sc, len(w.raft.history), w.between(2*sc, 30*sc)
+		p.load(end)
+		for w.now < end && !w.check.over() {
+			isolate(w, h, 3*sc)
+			w.run(w.now + 3*sc + up)
+		}
+		returns := 0
+		for i := first; i < len(w.raft.history); i++ {
+			if w.raft.history[i-1].ByID(h.id).State == ring.Down && w.raft.history[i].ByID(h.id).State != ring.Down {
+				returns++
+			}
+		}
+		if returns > 8 || p.missing > 0 {
+			w.check.fail("V20: a member that works for %v at a time has returned %d times; %v", dur(up), returns, p)
+		}
+		return w
+	})
+}

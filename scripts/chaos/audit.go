@@ -122,7 +122,7 @@ func visit(ctx context.Context, at *agent) (s sighting, err error) {
 	return sighting{
 		agent: at, name: self.Member.Name, serves: serving.Healthy, mayRestart: restart.Healthy,
 		givesSession: err == nil, leaves: strings.Contains(why, "is leaving") || strings.Contains(why, "is stopping"),
-		cutOff: strings.Contains(why, "cannot reach this agent") || strings.Contains(why, "reaches no replica"),
+		cutOff: strings.Contains(why, "this agent is sick") || strings.Contains(why, "reaches no replica"),
 	}, nil
 }
 

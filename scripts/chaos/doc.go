@@ -9,6 +9,9 @@
 // has a guarantee for them: linearizable histories, no failed command, or the rules by
 // which the sides of a partition merge.
 //
+// The mode "sick" makes one of three machines half work, and counts the pages that users
+// of the other two lose.
+//
 // It needs root and iproute2. At the end it removes everything that it created and
 // stops only processes that it started. It writes a report, and exits with 1 if a
 // promise was broken.

@@ -31,7 +31,7 @@ func main() {
 		os.Unsetenv(name)
 	}
 	var s settings
-	fault, which := flag.String("fault", ".", "run the faults whose name matches"), flag.String("mode", ".", "in the modes that match: serve, refuse, disk")
+	fault, which := flag.String("fault", ".", "run the faults whose name matches"), flag.String("mode", ".", "in the modes that match: serve, refuse, disk, sick")
 	flag.StringVar(&s.bin, "bin", "bin/rondel", "the program to run")
 	flag.StringVar(&s.report, "report", "", "write the table into this page")
 	flag.StringVar(&s.results, "results", "", "keep results in this file, and continue with those in it: a repeated fault replaces its earlier result")
@@ -95,18 +95,29 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 			list = list[done:]
 		}
 	}
-	if selected == 0 {
+	trials, err := runTrials(ctx, s, bin, dir)
+	if err != nil {
+		return false, err
+	}
+	if selected+len(trials) == 0 {
 		return false, errors.New("no mode has that name, or no fault that is possible with so many agents")
 	}
 	text := summary(all)
 	if continued {
 		text += "These results combine several runs.\n"
 	}
-	fmt.Print("\n", text)
-	if err := report.Write(s.report, "faults", text); err != nil {
-		return false, err
+	if len(all) > 0 {
+		err = s.show("faults", text)
 	}
-	return !slices.ContainsFunc(all, func(o *outcome) bool { return !o.isKept() }), nil
+	if len(trials) > 0 {
+		err = errors.Join(err, s.show("sick", trialSummary(trials)))
+	}
+	return !slices.ContainsFunc(all, func(o *outcome) bool { return !o.isKept() }) && !slices.ContainsFunc(trials, (*trial).hasFailed), err
+}
+
+func (s settings) show(section, text string) error {
+	fmt.Print("\n", text)
+	return report.Write(s.report, section, text)
 }
 
 func (s settings) faultsOf(m mode) (list []fault) {
@@ -124,7 +135,7 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return 0, err
 	}
-	net, err := newNetwork(s.agents)
+	net, err := newNetwork(s.agents, true)
 	if err != nil {
 		return 0, err
 	}

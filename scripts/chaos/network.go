@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -31,27 +32,59 @@ type network struct {
 // link describes one direction between two machines; the zero value forwards packets
 // at once.
 type link struct {
-	cut   bool
-	delay time.Duration
-	loss  float64
+	cut     bool
+	delay   time.Duration
+	loss    float64
+	largest int // larger packets are lost; 0: none is too large
+	shaper  *shaper
 }
+
+// shaper limits the rate of the links that share it.
+type shaper struct {
+	bitsPerSecond int
+
+	mu   sync.Mutex
+	busy time.Time // until when its queue is being sent
+}
+
+// wait returns how long a packet waits. It reports false if the queue is full.
+func (s *shaper) wait(size int) (time.Duration, bool) {
+	if s == nil {
+		return 0, true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wait := max(time.Until(s.busy), 0) + time.Duration(8*size)*time.Second/time.Duration(s.bitsPerSecond)
+	if wait > time.Second/2 {
+		return 0, false
+	}
+	s.busy = time.Now().Add(wait)
+	return wait, true
+}
+
+// networks counts those that this process has made.
+var networks atomic.Int32
 
 // address returns the address of a namespace.
 func address(i int) string { return fmt.Sprintf("10.99.0.%d", i+1) }
 
-// newNetwork creates n namespaces for agents, and a device for the clients.
-func newNetwork(n int) (_ *network, err error) {
-	if err := checkAddressesFree(); err != nil {
-		return nil, err
+// newNetwork creates n namespaces for agents, and if wanted a device for clients. Only one network can have that.
+func newNetwork(n int, withClients bool) (_ *network, err error) {
+	devices := n
+	if withClients {
+		if err := checkAddressesFree(); err != nil {
+			return nil, err
+		}
+		devices++
 	}
-	w := &network{links: map[[2]int]link{}}
+	w, id := &network{links: map[[2]int]link{}}, fmt.Sprint(os.Getpid()%100000, "-", networks.Add(1))
 	defer func() {
 		if err != nil {
 			w.close()
 		}
 	}()
-	for i := range n + 1 {
-		dev := fmt.Sprintf("ch%d-%d", os.Getpid()%100000, i)
+	for i := range devices {
+		dev := fmt.Sprintf("ch%s-%d", id, i)
 		f, err := openTUN(dev)
 		if err != nil {
 			return nil, fmt.Errorf("open a TUN device: %w", err)
@@ -59,7 +92,7 @@ func newNetwork(n int) (_ *network, err error) {
 		w.devs = append(w.devs, f)
 		var at []string
 		if i < n {
-			name := fmt.Sprintf("chaos-%d-%d", os.Getpid(), i)
+			name := fmt.Sprintf("chaos-%s-%d", id, i)
 			if err := ip("netns", "add", name); err != nil {
 				return nil, err
 			}
@@ -139,7 +172,11 @@ func (w *network) forward(from int) {
 		w.mu.RLock()
 		l := w.links[[2]int{from, to}]
 		w.mu.RUnlock()
-		if l.cut || l.loss > 0 && rand.Float64() < l.loss {
+		if l.cut || l.loss > 0 && rand.Float64() < l.loss || l.largest > 0 && n > l.largest {
+			continue
+		}
+		wait, fits := l.shaper.wait(n)
+		if l.delay += wait; !fits {
 			continue
 		}
 		if l.delay == 0 {

@@ -24,7 +24,7 @@ type complaint struct {
 	about              ring.Incarnation
 	symptom            symptom
 	last               time.Duration // when it was last reported
-	waited             time.Duration // how long work has waited in all, since there was no report for Params.QuietFor
+	waited             time.Duration // how long work has waited in all: see repeat
 	badSince, badUntil time.Duration
 }
 
@@ -40,13 +40,16 @@ func (r *run) complaint(about ring.Incarnation, s symptom) *complaint {
 func (x *complaint) isBad(now time.Duration) bool { return now < x.badUntil }
 
 // repeat takes one more report. If the one before is at most gap old, work has waited in between. The waits add up,
-// since a link that loses packets stalls often, and seldom for long.
+// since a link that loses packets stalls often, and seldom for long. A tenth of each break is taken off, so that
+// the hiccups of a healthy disk do not add up.
 func (x *complaint) repeat(now, gap time.Duration, p *Params) {
 	switch passed := now - x.last; {
 	case passed > p.QuietFor:
 		x.waited = 0
 	case passed <= gap:
 		x.waited += passed
+	default:
+		x.waited = max(x.waited-passed/10, 0)
 	}
 	if x.last = now; x.waited >= p.SlowFor {
 		x.makeBad(now, p)

@@ -13,9 +13,9 @@ import (
 // trouble is what the bad links show about the cluster as a whole.
 type trouble struct {
 	isGeneral    bool // more than half of the members are affected, so moving anything would make it worse
-	isMinor      bool // sick members explain all bad links, and are fewer than half of those that run
+	allowsDown   bool // few enough members are blamed that sick ones may be marked down
+	allowsHolds  bool // at most a third of the members are down, dead, sick, or at a link that is bad both ways
 	mostRun      bool // fewer than half of the members are down or dead
-	allowsHolds  bool // at most a third of all members are blamed or down
 	isLeaderSick bool
 }
 
@@ -36,11 +36,13 @@ func (c *Core) judge(now time.Duration) {
 			}
 		}
 	}
-	sick, blamed := c.blame(now, bad)
-	_, affected := c.blame(now, fresh) // if all are slow, their links do not turn bad at the same moment
+	sick, blamed, mutual := c.blame(now, bad)
+	_, affected, _ := c.blame(now, fresh) // if all are slow, their links do not turn bad at the same moment
 	c.trouble = trouble{
-		isGeneral: 2*(ailing+affected) > members, isMinor: 2*blamed < members-absent && len(sick) == blamed,
-		mostRun: 2*absent < members, allowsHolds: 3*(absent+blamed) <= members,
+		isGeneral:   2*(ailing+affected) > members,
+		allowsDown:  3*(absent+blamed) <= members || 2*blamed < members-absent && len(sick) == blamed,
+		allowsHolds: 3*(absent+len(sick)+mutual) <= members,
+		mostRun:     2*absent < members,
 	}
 	if 2*blamed > members && !c.trouble.isGeneral { // general trouble has ended, and its last links would accuse whoever recovered last
 		for _, l := range bad {
@@ -78,7 +80,8 @@ func (c *Core) isAbsent(now time.Duration, m *ring.Member) bool {
 
 // blame finds a few members that explain all bad links, and returns their number. Those that explain two or more
 // are sick. One bad link does not show which of its ends is at fault, and an absent member explains all of its own.
-func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed int) {
+// mutual counts the single links of which both ends complain: one hiccup of a disk makes a link bad only one way.
+func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed, mutual int) {
 	against, accusers := map[*run]map[*run]bool{}, map[*run]int{} // the other ends of the links that count against a member
 	for i := range c.table.Members {
 		if m := &c.table.Members[i]; len(links) > 0 && !c.isAbsent(now, m) {
@@ -102,10 +105,12 @@ func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed int) 
 			}
 		}
 		if len(against[worst]) == 0 {
-			return sick, blamed
+			return sick, blamed, mutual
 		}
-		if len(against[worst]) >= 2 {
+		if len(against[worst]) >= 2 || c.silence(now, worst) > 4*c.p.Heard { // by then it has also asked through other members
 			sick = append(sick, worst)
+		} else if slices.ContainsFunc(links, func(l link) bool { return l.from == worst && against[worst][l.to] }) { // it is the more accused end
+			mutual++
 		}
 		delete(against, worst)
 		for _, others := range against {
@@ -134,7 +139,7 @@ func (c *Core) canDoWithout(now time.Duration, m *ring.Member) bool {
 
 // isCondemned reports whether a member will be marked down for being sick. It gets no more leases.
 func (c *Core) isCondemned(r *run) bool {
-	return r.sickAt != never && r.isSpare && (c.trouble.allowsHolds || c.trouble.isMinor) && !c.trouble.isLeaderSick
+	return r.sickAt != never && r.isSpare && c.trouble.allowsDown && !c.trouble.isLeaderSick
 }
 
 // confirmation is how long a member is sick before that has consequences. Meanwhile the trouble may turn out to be general.

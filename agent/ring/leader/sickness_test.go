@@ -74,7 +74,7 @@ func TestJudge_frequentStallsAddUp(t *testing.T) {
 	t.Parallel()
 	for between, want := range map[time.Duration][]int{time.Second: {3}, 5 * time.Second: nil} {
 		s := newStage(t, 3)
-		for range 6 {
+		for range 10 {
 			s.complain([2]int{1, 3}, [2]int{2, 3})
 			s.run(600 * ms)
 			s.complain()
@@ -96,6 +96,16 @@ func TestJudge_aLinkThatWorksAgainAccusesNobody(t *testing.T) {
 		if s.until(10*time.Second, "settled", s.settled); s.state(3) != ring.Up || slices.ContainsFunc(s.notes, func(n Note) bool { return n.Kind == NoteDown }) {
 			t.Fatalf("%+v", s.notes)
 		}
+	}
+}
+
+// Gossip and probes are small, and can pass where lease requests do not.
+func TestJudge_aMemberWhoseLeaseRequestsStopIsSick(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.peer(3).renews = false
+	if took := s.until(5*time.Second, "down", s.down(3)); took < 4*time.Second {
+		t.Errorf("down after %v", took)
 	}
 }
 
@@ -252,6 +262,22 @@ func TestHold_endsWhenAnotherMemberFails(t *testing.T) {
 	s.holdThird()
 	s.kill(5)
 	s.gossip(5, member.Failed)
+	if took := s.untilThirdIsBack(); took > 2*time.Second {
+		t.Errorf("back after %v", took)
+	}
+}
+
+func TestHold_endsIfTheOthersAreSlowForEachOther(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.peer(3).fault = "slow"
+	s.holdThird()
+	s.run(15 * time.Second)
+	s.complain([2]int{1, 2})
+	if s.run(3 * time.Second); s.state(3) != ring.Down {
+		t.Fatal("one member's complaint has ended the hold")
+	}
+	s.complain([2]int{1, 2}, [2]int{2, 1})
 	if took := s.untilThirdIsBack(); took > 2*time.Second {
 		t.Errorf("back after %v", took)
 	}

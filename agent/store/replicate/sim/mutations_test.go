@@ -30,7 +30,7 @@ var mutations = []mutation{
 	{"a member with two bad links is not sick (L2b)", "TestSim_oneSickMember", "", []edit{{"ring/leader/sickness.go",
 		"len(against[worst]) >= 2", "len(against[worst]) >= 200"}}},
 	{"any number of members are held (L2c)", "TestSim_sicknessAnywhere", "", []edit{{"ring/leader/sickness.go",
-		"allowsHolds: 3*(absent+blamed) <= members", "allowsHolds: true"}}},
+		"3*(absent+len(sick)+mutual) <= members", "mutual >= 0"}}},
 	{"a single pause earns a hold (L2c)", "TestSim_onePauseEarnsNoHold", "", []edit{{"ring/leader/holds.go",
 		"earns := r.isRelapse(now, &c.p)", "earns := true"}}},
 	{"writes are answered after the first acknowledgement (W5)", "", "", []edit{{"store/replicate/commit/replicas.go",

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,36 +19,50 @@ func (w *world) recover() {
 }
 
 // V20: from 8 s after one member has fallen sick, at most 3 % of the pages at the others are bad. No login is ever missing.
-// Chance decides when packet loss is noticed, so there that limit holds for all runs together, and five times it for each.
+// Chance decides when packets are lost, and when a slow link's queue fills. So for those the limit holds for all runs
+// together, and five times it for each.
 func TestSim_oneSickMember(t *testing.T) {
 	var all pages
 	defer func() {
-		if all.bad*100 > 3*all.count {
+		if *seeds > 1 && all.bad*100 > 3*all.count {
 			t.Errorf("V20: in all runs together, %v", &all)
 		}
 	}()
-	eachSeed(t, 4, func(seed uint64) *world {
-		w := newWorld(sickScenario(seed, []int{3, 3, 5}[seed%3]))
-		w.run(3 * sc)
-		p, sick := w.logIn(60), w.hosts[w.raft.leader]
-		if seed%2 == 0 {
-			sick = w.other(sick)
+	eachSeed(t, 4, func(seed uint64) *world { return sickenOne(seed, &all) })
+}
+
+// In the first two seeds only large messages of a member are lost. In the last, healthy disks are slow now and then.
+func TestSim_sicknessThatIsHardToSee(t *testing.T) {
+	t.Parallel()
+	for _, n := range []uint64{9200177, 9200184, 9200208} {
+		if w := sickenOne(n, &pages{}); len(w.check.broken) > 0 {
+			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
 		}
-		s, out, in := w.anySickness()
-		w.infect(s, out, in, sick)
-		p.at, p.from = slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == sick }), w.now+8*sc
-		p.load(w.now + sickTime)
-		w.run(w.now + sickTime + 2*sc)
-		percent := 3
-		if s.loss > 0 {
-			percent *= 5
-		}
-		if all.bad, all.count = all.bad+p.bad, all.count+p.count; p.bad*100 > percent*p.count || p.missing > 0 {
-			w.check.fail("V20: %s, out %v, in %v, at the leader %v: %v", s.name, out, in, seed%2 != 0, p)
-		}
-		w.recover()
-		return w
-	})
+	}
+}
+
+// sickenOne makes one member sick, and adds the pages of the run to all.
+func sickenOne(seed uint64, all *pages) *world {
+	w := newWorld(sickScenario(seed, []int{3, 3, 5}[seed%3]))
+	w.run(3 * sc)
+	p, sick := w.logIn(60), w.hosts[w.raft.leader]
+	if seed%2 == 0 {
+		sick = w.other(sick)
+	}
+	s, out, in := w.anySickness()
+	w.infect(s, out, in, sick)
+	p.at, p.from = slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == sick }), w.now+8*sc
+	p.load(w.now + sickTime)
+	w.run(w.now + sickTime + 2*sc)
+	percent := 3
+	if s.loss > 0 || s.rate > 0 {
+		percent *= 5
+	}
+	if all.bad, all.count = all.bad+p.bad, all.count+p.count; p.bad*100 > percent*p.count || p.missing > 0 {
+		w.check.fail("V20: %s, out %v, in %v, at the leader %v: %v", s.name, out, in, seed%2 != 0, p)
+	}
+	w.recover()
+	return w
 }
 
 // V1 and V8 hold through any sickness of a member, a zone or everybody, with all kinds of clients.
@@ -60,9 +75,11 @@ func TestSim_sicknessAnywhere(t *testing.T) {
 		sick := w.hosts[:[]int{1, (w.members + 2) / 3, (w.members + 1) / 2, w.members}[w.rng.IntN(4)]]
 		kind, out, in := w.anySickness()
 		w.infect(kind, out, in, sick...)
-		w.run(w.now + w.between(2*sc, 15*sc))
-		w.cure()
-		w.run(w.load.end)
+		w.at(w.between(2*sc, 15*sc), -1, w.cure)
+		for w.now < w.load.end {
+			w.run(w.now + ms)
+			w.partitions = w.split // links can be so sick that members serve alone
+		}
 		if w.recover(); !w.check.over() {
 			w.check.final()
 		}
@@ -94,23 +111,31 @@ func TestSim_allSlow(t *testing.T) {
 }
 
 // V21: after a single pause or blip, a member is back as soon as it is heard.
-func TestSim_onePauseEarnsNoHold(t *testing.T) {
-	eachSeed(t, 10, func(seed uint64) *world {
-		w := newWorld(sickScenario(seed, []int{3, 5}[seed%2]))
-		w.run(3 * sc)
-		p, h, d := w.logIn(60), w.hosts[w.rng.IntN(w.members)], w.between(500*ms, 5*sc)
-		p.at = slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o == h })
-		p.load(w.now + d + 6*sc)
-		[]fault{pause, isolate}[w.rng.IntN(2)](w, h, d)
-		w.run(w.now + d + 3*sc)
-		for range 3 {
-			if slices.ContainsFunc(w.raft.table.Members, func(m ring.Member) bool { return m.State == ring.Down }) || p.missing > 0 {
-				w.check.fail("V21: a member is down after m%d was away for %v; %v", h.idx, dur(d), p)
-			}
-			w.run(w.now + sc)
+func TestSim_onePauseEarnsNoHold(t *testing.T) { eachSeed(t, 10, pauseOnce) }
+
+// In this seed a member is heard again just before it is marked down.
+func TestSim_memberWakesAsItGoesDown(t *testing.T) {
+	t.Parallel()
+	if w := pauseOnce(9200177); len(w.check.broken) > 0 {
+		t.Error(strings.Join(w.check.broken, "\n"))
+	}
+}
+
+func pauseOnce(seed uint64) *world {
+	w := newWorld(sickScenario(seed, []int{3, 5}[seed%2]))
+	w.run(3 * sc)
+	p, h, d := w.logIn(60), w.hosts[w.rng.IntN(w.members)], w.between(500*ms, 5*sc)
+	p.at = slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o == h })
+	p.load(w.now + d + 6*sc)
+	[]fault{pause, isolate}[w.rng.IntN(2)](w, h, d)
+	w.run(w.now + d + 3*sc)
+	for range 3 {
+		if slices.ContainsFunc(w.raft.table.Members, func(m ring.Member) bool { return m.State == ring.Down }) || p.missing > 0 {
+			w.check.fail("V21: a member is down after m%d was away for %v; %v", h.idx, dur(d), p)
 		}
-		return w
-	})
+		w.run(w.now + sc)
+	}
+	return w
 }
 
 // V20: a member that comes and goes for ten minutes returns only a few times.

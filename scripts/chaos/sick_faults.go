@@ -21,6 +21,8 @@ type sickness struct {
 	named string
 	// isOut means that the machine must know that it is sick, and fail its own health check.
 	isOut bool
+	// instead is what `health` may say in place of named, if the machine has got around the fault before its verdict.
+	instead string
 	// cause makes a machine sick until ctx ends.
 	cause func(ctx context.Context, s *site, m *machine) error
 }
@@ -29,7 +31,7 @@ func sicknesses() []sickness {
 	const sick, gone = "is sick", "(is sick|stopped responding)"
 	return []sickness{
 		{name: "unplugged", named: "stopped responding", cause: links(func() link { return link{cut: true} })},
-		{name: "disk hangs", disk: true, named: sick + ".*disk", isOut: true, cause: freezes(time.Hour, false)},
+		{name: "disk hangs", disk: true, named: sick + ".*disk", isOut: true, instead: "cannot write.*serves from memory", cause: freezes(time.Hour, false)},
 		{name: "3 s for each write to disk", disk: true, named: sick + ".*disk", isOut: true, cause: freezes(3*time.Second, false)},
 		{name: "disk hangs, sessions in memory", cause: freezes(time.Hour, false)},
 		{name: "drops packets above 1,200 bytes", named: sick, isOut: true, cause: links(func() link { return link{largest: 1200} })},

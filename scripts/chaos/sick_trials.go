@@ -187,7 +187,12 @@ func (t *trial) checkHealth(ctx context.Context, healthy, sick *machine) error {
 		return err
 	}
 	t.said = strings.Join(append(health.Reasons, health.Warnings...), "; ")
-	if t.named != "" && !regexp.MustCompile(sick.Name+" "+t.named).MatchString(t.said) {
+	says := func(text string) bool { return regexp.MustCompile(sick.Name + " " + text).MatchString(t.said) }
+	switch {
+	case t.named == "" || says(t.named):
+	case t.instead != "" && says(t.instead):
+		return nil
+	default:
 		return fmt.Errorf("health does not say %q", sick.Name+" "+t.named)
 	}
 	if !t.isOut {

@@ -34,6 +34,8 @@ type chunkReader struct {
 	extra    int
 	section  []byte            // the trailer section so far; in the end only what is forwarded
 	keep     func([]byte) bool // which trailer fields are forwarded; nil: none
+
+	acceptsUntidy, wasUntidy bool // see untidy.go
 }
 
 // step reads the part of p that belongs to the body, and returns what is forwarded. That is
@@ -42,6 +44,14 @@ func (c *chunkReader) step(p []byte) (out []byte, used int, err error) {
 	o, i := 0, 0
 	for i < len(p) && c.state != chunkDone {
 		b := p[i]
+		switch {
+		case !c.acceptsUntidy:
+		case c.skipPadding(b):
+			i++
+			continue
+		case c.assumeCR(b) && !c.unframed: // p may have no room for it
+			return append(p[:o:o], '\r'), i, nil
+		}
 		switch c.state {
 		case sizeStart, sizeDigits:
 			if v, ok := hex(b); ok {
@@ -152,6 +162,9 @@ func (c *chunkReader) trailers(p []byte, o, i int) (out []byte, used int, err er
 		}
 		if nl < 0 {
 			break
+		}
+		if c.acceptsUntidy {
+			c.tidyTrailer()
 		}
 		if !bytes.HasSuffix(c.section, []byte("\r\n")) {
 			return p[:o], i, ErrTrailer

@@ -16,6 +16,8 @@ type Limits struct {
 	Time time.Duration // from the first byte to the last; 0: only the read deadline counts
 
 	Since time.Time // the result of HeadSince, if a part of the head had arrived
+
+	Untidy bool // lines may end without CR, for Response.ParseUntidy
 }
 
 // Conn is a network connection with a receive buffer. One goroutine at a time may read from
@@ -131,7 +133,7 @@ func (c *Conn) Discard(n int) { c.r += n }
 func (c *Conn) Release() { c.held = 0 }
 
 // ReadHead returns the next message head, up to and with its empty line. It refuses lines
-// that do not end in CRLF; Parse checks the rest. It skips a few empty lines before the
+// that do not end in CRLF, unless Limits.Untidy is set; Parse checks the rest. It skips a few empty lines before the
 // head. The result is valid until the next ReadHead or Release.
 //
 // ErrClosed means that the other side closed before the first byte. After a timeout,
@@ -146,7 +148,7 @@ func (c *Conn) ReadHead(lim Limits) ([]byte, error) {
 	}
 	at := headScan{next: c.r, line: c.r}
 	for timed := false; ; {
-		end, err := c.scan(&at)
+		end, err := c.scan(&at, lim.Untidy)
 		switch {
 		case err != nil:
 			return nil, err
@@ -198,7 +200,7 @@ type headScan struct {
 
 // scan searches the buffered bytes, and returns the end of the head, or 0 if that has not
 // arrived.
-func (c *Conn) scan(at *headScan) (end int, err error) {
+func (c *Conn) scan(at *headScan, untidy bool) (end int, err error) {
 	for {
 		nl := bytes.IndexByte(c.buf[at.next:c.w], '\n')
 		if nl < 0 {
@@ -208,7 +210,10 @@ func (c *Conn) scan(at *headScan) (end int, err error) {
 		end := at.next + nl + 1
 		length := end - at.line
 		if length < 2 || c.buf[end-2] != '\r' {
-			return 0, ErrLineFeed
+			if !untidy {
+				return 0, ErrLineFeed
+			}
+			length++ // as if it had its CR
 		}
 		switch {
 		case length > 2 && at.first == 0:
@@ -242,12 +247,12 @@ func (c *Conn) room(limit int) int {
 
 // Abort closes the connection without the closing message of TLS, which might block.
 func (c *Conn) Abort() {
-	c.below().Close()
+	c.Below().Close()
 	c.Close()
 }
 
-// below returns the connection below TLS.
-func (c *Conn) below() net.Conn {
+// Below returns the connection below TLS.
+func (c *Conn) Below() net.Conn {
 	nc := c.Conn
 	for {
 		t, ok := nc.(interface{ NetConn() net.Conn })
@@ -356,7 +361,7 @@ func (c *Conn) ResumeWrite() {
 func (c *Conn) HangUp() error {
 	err := c.CloseWrite()
 	if _, secure := c.Conn.(interface{ NetConn() net.Conn }); secure {
-		return closeWrite(c.below())
+		return closeWrite(c.Below())
 	}
 	return err
 }

@@ -10,7 +10,8 @@
 //     refused, never repaired: two lengths, a length beside a transfer coding, bare line
 //     feeds, folded lines, a space before the colon, control bytes, unusual chunk sizes.
 //     So the instance sees the same message as the proxy. Two irregular forms are
-//     accepted and normalized: equal repeated lengths, and chunk extensions.
+//     accepted and normalized: equal repeated lengths, and chunk extensions. An application's
+//     response may have more of them: see [Response.ParseUntidy].
 //   - It accepts what net/http accepts, and reads it in the same way; fuzz tests compare
 //     the two. There are three exceptions: empty lines before a request, targets that
 //     net/url cannot parse, and announced trailers with forbidden names. The first and the

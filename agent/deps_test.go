@@ -35,7 +35,7 @@ var mayImport = map[string]string{
 		redis:     auth/token mesh/* ring store/replicate/engine store/session/* telemetry
 
 		datadir:   mesh/member ring store/session
-		config:    ../api auth/secret catalog/* datadir proxy/files proxy/login proxy/route store/backend/sql telemetry/accesslog
+		config:    ../api auth/secret catalog/* datadir proxy/files proxy/login proxy/route proxy/upstream store/backend/sql telemetry/accesslog
 		status/verdict: mesh/member ring/*
 		httpapi:   ../api auth/* config mesh/member protocol/http1 ring/* status/verdict store/session/* version
 		lifecycle: mesh/*

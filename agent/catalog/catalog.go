@@ -44,6 +44,7 @@ type Snapshot struct {
 	members  map[member.ID]MemberRecord
 	away     []Instance
 	outcomes []outcomes.Row
+	delays   map[member.ID][]outcomes.DelayRow
 }
 
 // New returns an empty catalog.
@@ -159,6 +160,7 @@ func (c *Catalog) Snapshot() *Snapshot {
 		return old
 	}
 	s := &Snapshot{Index: c.index.Get(), services: old.services, away: old.away, members: make(map[member.ID]MemberRecord, len(c.members))}
+	s.delays = map[member.ID][]outcomes.DelayRow{}
 	if len(c.dirty) > 0 {
 		s.services = maps.Clone(old.services)
 		s.away = c.rebuildLocked(s.services)
@@ -166,6 +168,9 @@ func (c *Catalog) Snapshot() *Snapshot {
 	for id, k := range c.members {
 		if s.members[id] = k.record; k.status == member.Alive || k.status == member.Leaving {
 			s.outcomes = append(s.outcomes, k.record.Outcomes...)
+			if len(k.record.Delays) > 0 {
+				s.delays[id] = k.record.Delays
+			}
 		}
 	}
 	c.current.Store(s)
@@ -294,3 +299,13 @@ func (s *Snapshot) Away() []Instance { return s.away }
 
 // Outcomes returns what the living members have published of their proxies' responses.
 func (s *Snapshot) Outcomes() []outcomes.Row { return s.outcomes }
+
+// Delays returns what the living members, except one, have published of the requests that instances leave waiting.
+func (s *Snapshot) Delays(except member.ID) (rows []outcomes.DelayRow) {
+	for id, own := range s.delays {
+		if id != except {
+			rows = append(rows, own...)
+		}
+	}
+	return rows
+}

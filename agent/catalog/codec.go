@@ -149,6 +149,7 @@ type MemberRecord struct {
 	Missing  []MissingCopies
 	Warnings []MemberWarning
 	Outcomes []outcomes.Row
+	Delays   []outcomes.DelayRow
 }
 
 // MemberWarning is something that has cost clients data lately, and how often. With a count of 0, it is about to.
@@ -176,7 +177,7 @@ const maxMissing = 50
 // Equal reports whether both records say the same.
 func (m MemberRecord) Equal(o MemberRecord) bool {
 	return m.Load == o.Load && m.Sessions == o.Sessions && m.Role == o.Role && slices.Equal(m.Missing, o.Missing) && slices.Equal(m.Warnings, o.Warnings) &&
-		slices.Equal(m.Outcomes, o.Outcomes)
+		slices.Equal(m.Outcomes, o.Outcomes) && slices.Equal(m.Delays, o.Delays)
 }
 
 // Encode returns the record, for the key MemberKey.
@@ -193,17 +194,27 @@ func (m MemberRecord) Encode() []byte {
 		b = binary.AppendUvarint(b, uint64(max(c.Sessions, 0)))
 		b = binary.AppendUvarint(b, uint64(max(c.Since, 0)))
 	}
-	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings)+len(m.Outcomes) > 0 {
+	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings)+len(m.Outcomes)+len(m.Delays) > 0 {
 		b = binary.AppendUvarint(b, uint64(len(warnings)))
 		for _, w := range warnings {
 			b = binary.AppendUvarint(codec.AppendBytes(b, w.Text[:min(len(w.Text), maxWarningLen)]), w.Count)
 		}
 	}
-	if rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]; len(rows) > 0 {
+	if rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]; len(rows)+len(m.Delays) > 0 {
 		b = binary.AppendUvarint(b, uint64(len(rows)))
 		for _, r := range rows {
 			b = codec.AppendBytes(codec.AppendBytes(codec.AppendBytes(b, r.Service), string(r.Member)), r.Instance)
 			b = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(b, r.Requests), r.Failed), r.Rejected)
+		}
+	}
+	if rows := m.Delays[:min(len(m.Delays), outcomes.MaxDelays)]; len(rows) > 0 {
+		b = binary.AppendUvarint(b, uint64(len(rows)))
+		for _, r := range rows {
+			b = codec.AppendBytes(codec.AppendBytes(b, string(r.Member)), r.Instance)
+			for _, n := range []uint64{r.Waiting, r.Clients, r.Answered, r.Excused} {
+				b = binary.AppendUvarint(b, n)
+			}
+			b = codec.AppendBool(b, r.IsStuck)
 		}
 	}
 	return b
@@ -236,6 +247,14 @@ func DecodeMember(b []byte) (MemberRecord, error) {
 			m.Outcomes = append(m.Outcomes, outcomes.Row{
 				Subject: outcomes.Subject{Service: d.String(maxNameLen), Member: member.ID(d.String(maxIDLen)), Instance: d.String(maxIDLen)},
 				Counts:  outcomes.Counts{Requests: d.Uvarint(), Failed: d.Uvarint(), Rejected: d.Uvarint()},
+			})
+		}
+	}
+	if d.Len() > 0 {
+		for range d.UpTo(outcomes.MaxDelays) {
+			m.Delays = append(m.Delays, outcomes.DelayRow{
+				Subject: outcomes.Subject{Member: member.ID(d.String(maxIDLen)), Instance: d.String(maxIDLen)},
+				Delays:  outcomes.Delays{Waiting: d.Uvarint(), Clients: d.Uvarint(), Answered: d.Uvarint(), Excused: d.Uvarint(), IsStuck: d.Bool()},
 			})
 		}
 	}

@@ -20,7 +20,11 @@ func (r *Runtime) PrivateFiles() *private.Files {
 	if dir, err := secret.UserDir(); err == nil && len(r.Join.Secrets) == 0 {
 		paths = append(paths, filepath.Join(dir, secret.UserFile))
 	}
-	for _, c := range append(r.Proxy.Pairs(), Certificate{r.PKI.CertFile, r.PKI.KeyFile}, Certificate{r.API.CertFile, r.API.KeyFile}) {
+	pairs := append(r.Proxy.Pairs(), Certificate{r.PKI.CertFile, r.PKI.KeyFile}, Certificate{r.API.CertFile, r.API.KeyFile})
+	for _, t := range r.Proxy.InstanceTLS {
+		pairs = append(pairs, Certificate{t.CertFile, t.KeyFile})
+	}
+	for _, c := range pairs {
 		paths = append(paths, c.KeyFile)
 		if pem, err := os.ReadFile(c.CertFile); err == nil && bytes.Contains(pem, []byte("PRIVATE KEY")) {
 			paths = append(paths, c.CertFile)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 	"github.com/rondel-project/rondel/api/unit"
@@ -30,9 +29,10 @@ type Proxy struct {
 	Certificates  []Certificate  `opt:"proxy.certificate,reload"`
 	ACME          ACME
 
-	InstanceCA         Authorities `opt:"proxy.instance_ca_file,reload"`
-	InstanceServerName string      `opt:"proxy.instance_server_name,reload"` // empty: the instance's address
-	InstanceSkipVerify bool        `opt:"proxy.instance_skip_verify,reload"`
+	InstanceCA         Authorities   `opt:"proxy.instance_ca_file,reload"`
+	InstanceServerName string        `opt:"proxy.instance_server_name,reload"` // empty: the instance's address
+	InstanceSkipVerify bool          `opt:"proxy.instance_skip_verify,reload"`
+	InstanceTLS        []InstanceTLS `opt:"proxy.instance_tls,reload"`
 }
 
 // refusesIPv6 reports whether ipv4_only lists all listeners that are on.
@@ -113,7 +113,7 @@ func (p *Proxy) check(l *loader) {
 	checkPlaceholders(l, "proxy.headers.response", p.Headers.Response)
 	p.checkClientIPHeader(l)
 	checkAccessLog(l, p.AccessLog.Path)
-	l.readAuthorities("proxy.instance_ca_file", &p.InstanceCA)
+	p.checkInstanceTLS(l)
 
 	switch listed := len(p.ProxyProtocolFrom) > 0 || l.isUnread("proxy.proxy_protocol_from"); {
 	case p.ProxyProtocol == route.ProxyProtocolOff && listed:
@@ -123,10 +123,6 @@ func (p *Proxy) check(l *loader) {
 	}
 	if p.H2C && !p.HTTP.IsValid() {
 		l.fail("proxy.h2c", true, "has no effect without proxy.http; with proxy.https clients choose HTTP/2 themselves")
-	}
-	name := p.InstanceServerName
-	if name != "" && (strings.Count(name, "*") > 1 || !option.IsHost(strings.Replace(name, "*", "service", 1))) {
-		l.fail("proxy.instance_server_name", name, `must be a host name, in which one "*" may stand for the service's name, as in "*.internal"`)
 	}
 	if p.Closed {
 		p.HTTP, p.HTTPS = netip.AddrPort{}, netip.AddrPort{}

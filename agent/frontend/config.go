@@ -18,12 +18,18 @@ func proxyConfig(cfg config.Runtime, fallback string) route.Config {
 	p := route.Default()
 	p.Options, p.Routes, p.HTTPSPort, p.SessionTTL = cfg.Proxy.Options, cfg.Routes, cfg.Proxy.HTTPS.Port(), cfg.Session.TTL
 	p.HTTPPort, p.Private = cfg.Proxy.HTTP.Port(), cfg.PrivateFiles()
-	p.InstanceTLS = upstream.TLS{
-		Roots: cfg.Proxy.InstanceCA.Pool(), Name: cfg.Proxy.InstanceServerName, SkipVerify: cfg.Proxy.InstanceSkipVerify,
-		Sessions: tls.NewLRUClientSessionCache(instanceSessions),
+	p.InstanceTLS, p.ServiceTLS = withSessions(cfg.Proxy.TLSOf("")), map[string]upstream.TLS{}
+	for _, own := range cfg.Proxy.InstanceTLS {
+		p.ServiceTLS[own.Service] = withSessions(cfg.Proxy.TLSOf(own.Service))
 	}
 	if len(p.Routes) == 0 && fallback != "" {
 		p.Routes = []route.Route{route.DefaultRoute(fallback)}
 	}
 	return p
+}
+
+// withSessions gives settings a cache of their own, since a resumed session keeps the client's certificate.
+func withSessions(t upstream.TLS) upstream.TLS {
+	t.Sessions = tls.NewLRUClientSessionCache(instanceSessions)
+	return t
 }

@@ -64,6 +64,8 @@ type Sessions interface {
 type Instances interface {
 	// Registration returns an error where there is no instance of this id.
 	Registration(id string) (r api.ServiceRegistration, configured bool, err error)
+	// Probe sends one of them GET /.
+	Probe(ctx context.Context, id string) proxy.ProbeResult
 }
 
 // Options are what a frontend is built from.
@@ -154,7 +156,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: f.authority, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Count: f.countAt, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
-		Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own, Loops: o.Loops,
+		Witnesses: witnesses{f}, Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own, Loops: o.Loops,
 	})
 	if err != nil {
 		return nil, err
@@ -167,6 +169,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.handleUsage()
 	f.handleFiles()
 	f.handleCounts()
+	f.handleProbes()
 	return f, nil
 }
 

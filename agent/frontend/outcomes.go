@@ -61,7 +61,11 @@ type Fault struct {
 // Faults returns where the users of the whole cluster have got too many errors lately, the gravest first.
 func (f *Frontend) Faults() (out []Fault) {
 	s := f.catalog.Snapshot()
-	for _, found := range outcomes.Judge(s.Outcomes()) {
+	stuck := stuckInstances(s)
+	isStuck := func(found outcomes.Fault) bool {
+		return slices.ContainsFunc(stuck, func(o outcomes.Fault) bool { return o.Subject == found.Subject })
+	}
+	for _, found := range append(slices.DeleteFunc(outcomes.Judge(s.Outcomes()), isStuck), stuck...) {
 		m, _ := f.members.Member(found.Member)
 		fault := Fault{Fault: found, Who: "the site", What: fmt.Sprintf("fails %d %% of its requests", rounded(found.Percent()))}
 		switch {
@@ -75,9 +79,12 @@ func (f *Frontend) Faults() (out []Fault) {
 		case found.Member != "":
 			fault.Who = "the proxy on " + m.Name
 		}
-		if found.Rejected {
+		switch {
+		case isStuck(found):
+			fault.What = "leaves its requests waiting while other instances answer"
+		case found.Rejected:
 			fault.What = fmt.Sprintf("answers %d %% of its requests with a 4xx status", rounded(found.Percent()))
-		} else if found.IsDown() {
+		case found.IsDown():
 			fault.What = fmt.Sprintf("is down: it has failed %d %% of its requests in the last %d s", rounded(found.Percent()), outcomes.Steps)
 		}
 		out = append(out, fault)

@@ -4,12 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"slices"
-	"strconv"
-	"syscall"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/fanout"
@@ -57,6 +53,7 @@ type request struct {
 	choose     affinity.Chooser
 	issuedFor  string             // the member that SessionID was created for, if it was created here
 	waitResult balance.WaitResult // of waiting for room
+	waited     time.Duration      // for the response of this try; 0: less than a second
 }
 
 func (p *Proxy) newExchange(x *forward.Exchange) forward.Policy { return &exchange{Exchange: x, p: p} }
@@ -223,6 +220,7 @@ func (x *exchange) Refresh() {
 // Connected implements forward.Policy.
 func (x *exchange) Connected() {
 	i := x.instance()
+	x.waited = 0
 	i.Count(x.client.Hash())
 	x.p.recent.add(x.client.Hash(), i, x.choose.Reason, x.Began)
 	x.createSession(i)
@@ -338,55 +336,6 @@ func (x *exchange) Binds() bool { return x.client.IssuesID(&x.Response) }
 
 // AwaitBinding implements forward.Policy.
 func (x *exchange) AwaitBinding() { x.client.AwaitBinding() }
-
-// sampleOrigin is how many successful responses there are for one whose origin is kept.
-const sampleOrigin = 1024
-
-// RecordResponse implements forward.Policy: the instance has answered the request.
-func (x *exchange) RecordResponse() {
-	class := min(x.Response.Status/100, 5)
-	if n := x.instance().Responses[class].Add(1); class == 2 && n%sampleOrigin == 1 {
-		x.instance().Origin.Store(&balance.Origin{Host: string(x.Request.Host), HTTPS: x.Origin.HTTPS})
-	}
-	switch status := x.Response.Status; {
-	case status >= 400 && slices.Contains(x.rt.Outlier.Statuses, status):
-		x.recordFailure(x.instance(), "status "+strconv.Itoa(status))
-	case x.HasRetryStatus(): // the route retries after it, and that is all
-		x.instance().Failures.Add(1)
-	default:
-		x.instance().Succeed()
-	}
-}
-
-// RecordFailure implements forward.Policy: the instance has failed the request. It is not
-// called for what the client did.
-func (x *exchange) RecordFailure(reason string) {
-	x.instance().Responses[0].Add(1)
-	x.recordFailure(x.instance(), reason)
-}
-
-// recordFailure counts a failure of an instance, which may eject it.
-func (x *exchange) recordFailure(i *balance.Instance, reason string) {
-	if d := i.Fail(&x.rt.Outlier, x.Origin.Network(), time.Now()); d > 0 {
-		x.p.log.Warn("instance ejected", "instance", i.ID, "addr", i.Addr, "service", i.Service,
-			"failures", x.rt.Outlier.Failures, "for", d, "reason", reason)
-	}
-}
-
-// Unreachable implements forward.Policy: a connection could not be made.
-func (x *exchange) Unreachable(at forward.Instance, err error) {
-	i := at.(*balance.Instance)
-	if errors.Is(err, descriptors.ErrScarce) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
-		// This machine lacks something, not the instance.
-		if x.p.scarce.Allow() {
-			x.p.log.Warn("requests are refused: no file descriptors are left", "error", err)
-		}
-		return
-	}
-	i.RecordRefusal(time.Now())
-	x.p.log.Debug("instance cannot be reached", "instance", i.ID, "addr", i.Addr, "error", err)
-	x.recordFailure(i, "connect: "+err.Error())
-}
 
 // AnswerNoInstance implements forward.Policy: there is no instance for the request.
 func (x *exchange) AnswerNoInstance() (keep bool) {

@@ -127,7 +127,7 @@ func TestOutlier_brokenAnswers(t *testing.T) {
 			t.Fatalf("%s answered, cookie set %v", name, set)
 		}
 	}
-	if tries != 3 || log.count("instance ejected") != 1 || log.count("the connection was closed") != 1 {
+	if tries != 3 || log.count("instance ejected") != 1 || log.count("the instance closed the connection") != 1 {
 		t.Errorf("%d tries; log:\n%s", tries, log.String())
 	}
 	_, seen := bad.conns()

@@ -50,6 +50,7 @@ type Options struct {
 	Own        *endpoint.Own     // where the agent listens; nil: nowhere
 	Peers      resolve.Peers     // nil: files are looked for on this machine alone
 	Count      CountAt           // nil: each agent counts its own requests for rate limits
+	Witnesses  Witnesses         // nil: instances are judged by this proxy's requests alone
 	Patience   time.Duration     // of a request that can go on without other members; 0: shortPatience
 	TagKey     []byte            // see SetTagKey
 	Position   int               // see SetPosition
@@ -99,6 +100,7 @@ type Proxy struct {
 	tunnel     upstream.Tunnel
 	own        *endpoint.Own
 	count      CountAt
+	witnesses  Witnesses
 	patience   time.Duration
 	files      *resolve.Resolver
 	hidden     throttle.Log // of warnings that a balancer hides clients
@@ -158,6 +160,7 @@ func New(opt Options) (*Proxy, error) {
 		tunnel:       opt.Tunnel,
 		own:          opt.Own,
 		count:        opt.Count,
+		witnesses:    cmp.Or(opt.Witnesses, Witnesses(noWitnesses{})),
 		patience:     cmp.Or(opt.Patience, shortPatience),
 		observe:      opt.Observe,
 		tagKey:       opt.TagKey,
@@ -380,8 +383,10 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 // Close ends all connections at once, also during a graceful stop.
 func (p *Proxy) Close() { p.server.Close() }
 
-// sweep closes idle connections to instances, and admits requests after ejections.
+// sweep closes idle connections to instances, reviews these, and admits requests after ejections.
 func (p *Proxy) sweep(ctx context.Context) {
+	review := reviewer{Proxy: p, ctx: ctx, probes: new(sync.WaitGroup)}
+	defer review.probes.Wait()
 	tick := time.NewTimer(beat.Next(sweepEvery))
 	defer tick.Stop()
 	for {
@@ -401,6 +406,7 @@ func (p *Proxy) sweep(ctx context.Context) {
 				list, targets = append(list, b), append(targets, b.Target())
 			}
 			p.mu.Unlock()
+			review.reviewAll(now)
 			for _, b := range list {
 				b.Target().Sweep(now)
 				b.Rotate(now)

@@ -29,6 +29,8 @@ type routing struct {
 	connect map[string]time.Duration // see route.Config.ConnectTimeouts
 	headers header.Rules             // for requests without a route
 
+	outliers map[string]*route.Outlier // see outliersOf
+
 	hasRedirects bool // some route has route.ModeRedirect, so the table has this member's address
 	scripts      resolve.Scripts
 
@@ -101,7 +103,7 @@ func (p *Proxy) configureLocked(cfg route.Config) {
 	p.files.Disk.SetPrivate(cfg.Private)
 	g := &routing{
 		cfg: cfg, byName: make(map[string]*routeEntry, len(cfg.Routes)), connect: cfg.ConnectTimeouts(),
-		headers: header.NewRules(&cfg.Headers), secrets: []string{affinity.TokenParam},
+		headers: header.NewRules(&cfg.Headers), secrets: []string{affinity.TokenParam}, outliers: outliersOf(cfg.Routes),
 	}
 	cookies, identities := cfg.Cookies(), identitiesOf(cfg.Routes)
 	self := map[member.ID]route.MemberAddress{}

@@ -3,6 +3,7 @@ package proxy
 import (
 	"sync/atomic"
 
+	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 )
 
@@ -10,6 +11,8 @@ import (
 type serviceState struct {
 	balance.Service
 	served atomic.Bool // it has had an instance
+
+	refused throttle.Log // of warnings that TLS has failed
 }
 
 func (p *Proxy) serviceLocked(name string) *serviceState {

@@ -109,6 +109,9 @@ func (g *routing) upstreamSettings(in *balance.Info) upstream.Settings {
 		Connect: cmp.Or(g.connect[in.Service], c.Timeouts.Connect), Send: c.Timeouts.Send, Idle: c.Timeouts.InstanceIdle,
 		MaxIdle: c.Limits.IdlePerInstance, ResponseHead: int(c.Limits.ResponseHead), TLS: c.InstanceTLS, NamedElsewhere: in.NamedElsewhere,
 	}
+	if own, ok := c.ServiceTLS[in.Service]; ok {
+		s.TLS = own
+	}
 	if in.Maintenance {
 		s.MaxIdle = 0
 	}

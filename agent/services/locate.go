@@ -55,5 +55,7 @@ func (s *Services) locate(ctx context.Context, r api.ServiceRegistration) {
 func (s *Services) listens(ctx context.Context, r api.ServiceRegistration, address string) bool {
 	r.Address = address
 	connect := api.ServiceCheck{TCP: strconv.Itoa(r.Port), Timeout: api.Duration(tryTime)}
-	return check.Try(ctx, s.target(r), connect) == nil && ctx.Err() == nil
+	at := s.target(r)
+	at.TLS = nil // a wrong certificate does not mean that it listens elsewhere
+	return check.Try(ctx, at, connect) == nil && ctx.Err() == nil
 }

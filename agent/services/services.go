@@ -62,6 +62,7 @@ type Services struct {
 	registered chan struct{} // wakes locateAll
 
 	lookups *lookups
+	probes  *probes
 
 	transport *wire.Transport
 	deploying chan struct{} // has an element for each new version that is being checked
@@ -80,7 +81,7 @@ type Services struct {
 // Start.
 func New(o Options) (s *Services, err error) {
 	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1), deploying: make(chan struct{}, maxDeploying)}
-	s.checked, s.lookups = map[string][]string{}, newLookups()
+	s.checked, s.lookups, s.probes = map[string][]string{}, newLookups(), newProbes()
 	s.scriptLog = fastcgi.Throttle(s.log)
 	if o.Address != catalog.DefaultAddress(o.Address) {
 		s.fallback = o.Address
@@ -118,6 +119,7 @@ func (s *Services) Start() error {
 
 // Run runs the health checks until ctx ends.
 func (s *Services) Run(ctx context.Context) error {
+	defer s.probes.close()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.checks.Run(ctx) })
 	group.Go(func() error { return s.everySecond(ctx) })
@@ -200,6 +202,7 @@ func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
 // target returns an instance as its checks reach it.
 func (s *Services) target(r api.ServiceRegistration) check.Target {
 	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol, Site: configuredSite{s, r.Name}, Dialer: endpoint.Dialer{Own: s.Own, Instance: r.ID, ForCheck: true}}
+	t.TLS = configuredTLS{s, r.Name}
 	if _, ip := catalog.SplitID(r.ID); ip.IsValid() {
 		t.Dialer.Name, t.Dialer.IP = r.Address, ip
 	}

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"crypto/tls"
 	"slices"
 	"strings"
 
@@ -57,6 +58,14 @@ func (c configuredSite) isReachedAt(host string, routes []route.Route) bool {
 		}
 	}
 	return len(routes) == 0
+}
+
+// configuredTLS is how the proxy connects to the instances of a service.
+type configuredTLS configuredSite
+
+// Config implements check.TLS.
+func (c configuredTLS) Config(addr string) *tls.Config {
+	return c.services.Config.Get().Proxy.TLSOf(c.service).Config(c.service, addr)
 }
 
 // fixedSite is an origin that does not change.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,8 +38,9 @@ func (s *Status) Run(ctx context.Context) error {
 			s.addLimitWarnings(counts)
 			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(&tokens, published.Warnings)...)
 			r.Warnings, r.Outcomes = append(r.Warnings, s.clockWarning()...), s.Frontend.SampleOutcomes()
-			r.Warnings = append(r.Warnings, s.roomWarning()...)
-			if isNews(published, r) && (r.Role != published.Role || time.Since(publishedAt) >= publishPause(len(s.Cluster.Roster.Members()))) {
+			r.Warnings, r.Delays = append(r.Warnings, s.roomWarning()...), s.Frontend.SampleDelays()
+			isUrgent := r.Role != published.Role || !slices.Equal(r.Delays, published.Delays) // proxies eject by delays
+			if isNews(published, r) && (isUrgent || time.Since(publishedAt) >= publishPause(len(s.Cluster.Roster.Members()))) {
 				published, publishedAt = r, time.Now()
 				s.Cluster.Publish(r)
 			}

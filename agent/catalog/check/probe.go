@@ -51,6 +51,7 @@ type Target struct {
 	Preface  string  // first bytes of each connection, before TLS
 	Gateway  Gateway // nil: it speaks HTTP itself
 	Site     Site    // nil: not known
+	TLS      TLS     // nil: its certificate is not verified
 	Dialer   endpoint.Dialer
 }
 
@@ -59,6 +60,11 @@ type Target struct {
 type Site interface {
 	// Origin returns the host of users' requests, or "", and whether they use HTTPS.
 	Origin() (host string, https bool)
+}
+
+// TLS is how the proxy connects to an instance whose protocol has TLS. Its values are comparable.
+type TLS interface {
+	Config(addr string) *tls.Config
 }
 
 // Gateway lets an HTTP check reach an instance of another protocol. Its values are comparable.
@@ -76,6 +82,7 @@ type probe struct {
 	protocol, preface string
 	gateway           Gateway
 	site              Site
+	tls               TLS
 	dialer            endpoint.Dialer
 	addr              string // to connect to: HOST:PORT, or the path of a unix socket
 }
@@ -105,6 +112,9 @@ func newProbe(c api.ServiceCheck, at Target) probe {
 	}
 	if p.addr = addr; addr == at.Addr {
 		p.protocol, p.preface, p.gateway = at.Protocol, at.Preface, at.Gateway
+		if at.Protocol == "https" || at.Protocol == "h2" {
+			p.tls = at.TLS
+		}
 		if strings.HasPrefix(c.HTTP, "/") { // a URL names its own host
 			p.site = at.Site
 		}
@@ -162,6 +172,9 @@ func (p probe) probeTCP(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer conn.Close()
+	if p.tls != nil {
+		return "connected", p.tryHandshake(ctx, conn)
+	}
 	if p.preface != "" {
 		if _, err := conn.Write(nil); err != nil {
 			return "", err
@@ -236,9 +249,7 @@ func (p probe) probeHTTP(ctx context.Context) (string, error) {
 		DisableKeepAlives:      true,
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: 256 << 10,
-		// A certificate says nothing about health, and names an address that the agent
-		// does not use.
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, ServerName: serverName(p.Host)},
+		TLSClientConfig:        p.tlsConfig(),
 	}
 	transport.Protocols = p.protocols()
 	defer transport.CloseIdleConnections()

@@ -336,6 +336,14 @@ proxy {
   instance_ca_file     = "testdata/instances.pem"
   instance_server_name = "*.internal"
   instance_skip_verify = true
+
+  instance_tls "shop" {
+    ca_file     = "testdata/instances.pem"
+    server_name = "shop.example.com"
+    skip_verify = true
+    cert_file   = "testdata/api.pem"
+    key_file    = "testdata/api.pem"
+  }
 }
 
 telemetry {

@@ -44,4 +44,5 @@ const (
 	CountRequest    // for a rate limit that holds for the cluster
 	Drops           // how many sessions the callee has flushed or evicted
 	TestWork        // whether the callee's link and disk finish work promptly
+	ProbeInstance   // how an instance at the callee treats a request
 )

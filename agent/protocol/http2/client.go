@@ -382,6 +382,13 @@ func (c *Client) onClose(p *pipe) {
 	}
 }
 
+// SharedConn returns the connection that carries the stream.
+func (p *pipe) SharedConn() net.Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.m.nc
+}
+
 // Quiet reports whether the last request has ended, and there is a connection for the next one. It frees the
 // buffer if the response was large.
 func (p *pipe) Quiet() bool {

@@ -8,8 +8,8 @@
 //
 // What it promises: round robin is exact, also by weight. An instance never gets more
 // requests at a time than its limit; others wait in order of arrival. An instance that
-// fails several clients is ejected for a while, but never the last one. Choosing takes
-// no lock and allocates nothing.
+// fails several clients, or leaves them waiting, is ejected for a while, but never the
+// last one. Choosing takes no lock and allocates nothing.
 //
 // It does no I/O and does not know sessions: see packages upstream and affinity.
 package balance

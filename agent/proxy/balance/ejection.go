@@ -80,11 +80,17 @@ func (g *Service) eject(i *Instance, o *route.Outlier, now time.Time) time.Durat
 	d := min(o.EjectFor<<min(i.ejections, 16), o.MaxEject)
 	i.ejections++
 	i.failuresInRow.Store(0)
-	i.wasEjected.Store(true)
-	i.ejectedUntil.Store(now.Add(d).UnixNano())
-	i.avoid(now.Add(d))
-	g.extendSlowStart(now.Add(d + i.SlowStart))
+	i.returnTime.Store(int64(max(i.SlowStart, d)))
+	i.keepOut(now.Add(d))
 	return d
+}
+
+// keepOut sets the end of an ejection, after which the instance returns gradually.
+func (i *Instance) keepOut(until time.Time) {
+	i.wasEjected.Store(true)
+	i.ejectedUntil.Store(until.UnixNano())
+	i.avoid(until)
+	i.service.extendSlowStart(until.Add(time.Duration(i.returnTime.Load())))
 }
 
 // extendSlowStart notes until when one of the instances starts slowly.

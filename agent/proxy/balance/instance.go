@@ -116,6 +116,10 @@ type Backend struct {
 
 	Origin atomic.Pointer[Origin] // nil: no request has succeeded
 
+	waits      waits
+	review     review
+	returnTime atomic.Int64 // in which its share grows again after the last ejection
+
 	clients     clients
 	usableSince atomic.Int64 // in Unix time
 

@@ -12,6 +12,7 @@ type Service struct {
 	slowUntil      atomic.Int64 // unix nanoseconds until which one of them starts slowly
 	waiting        atomic.Int32 // queued requests
 	redistribution atomic.Pointer[Redistribution]
+	pages          atomic.Pointer[pages] // nil: no request waits long
 
 	mu        sync.Mutex // guards the rest; locked only when a request waits, or an instance is ejected or returns
 	queue     []*Waiter  // in the order in which they came
@@ -23,8 +24,15 @@ type Service struct {
 // choose again.
 func (g *Service) SetInstances(list []*Instance) {
 	g.mu.Lock()
-	defer g.mu.Unlock()
 	g.members = list
+	g.mu.Unlock()
+	g.wakeQueue()
+}
+
+// wakeQueue has all queued requests choose again.
+func (g *Service) wakeQueue() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, w := range g.queue {
 		g.dropLocked(w)
 		w.ready <- nil

@@ -6,16 +6,17 @@ import "time"
 const leastShare = 0.02
 
 // share returns how much of its weight counts now: all, unless the instance recovered
-// less than SlowStart ago.
+// less than SlowStart ago, or is returning from an ejection.
 func (i *Instance) share(now time.Time) float64 {
-	if i.SlowStart <= 0 {
+	from, length := i.recovered.Load(), int64(i.SlowStart)
+	if until := i.ejectedUntil.Load(); until > from {
+		from, length = until, i.returnTime.Load()
+	}
+	since := now.UnixNano() - from
+	if length <= 0 || since >= length {
 		return 1
 	}
-	since := now.UnixNano() - max(i.recovered.Load(), i.ejectedUntil.Load())
-	if since >= int64(i.SlowStart) {
-		return 1
-	}
-	return max(float64(since)/float64(i.SlowStart), leastShare)
+	return max(float64(since)/float64(length), leastShare)
 }
 
 // mostShare returns the largest share in list. If all instances are in slow start,

@@ -51,7 +51,7 @@ func (x *Exchange) releaseUnanswered() {
 		until = soon
 	}
 	x.c.Carrier.Use(nil, nil)
-	a, i, up, limits := &x.c.abandoned, x.instance, x.up, http1.Limits{Head: int(x.Config.Limits.ResponseHead)}
+	a, i, up, limits := &x.c.abandoned, x.instance, x.up, x.responseLimits()
 	x.up = nil
 	a.running.Go(func() {
 		defer contain.Panic(contain.Proxy, nil)
@@ -69,11 +69,9 @@ func (x *Exchange) releaseUnanswered() {
 
 // responseDeadline returns when timeouts.response ends, if no more of the body is sent.
 func (x *Exchange) responseDeadline() time.Time {
-	since := time.Now()
-	if u := x.upload; u != nil && u.finished.Load() != 0 {
-		if since = time.Unix(0, u.finished.Load()); since.Before(x.sentAt) {
-			since = x.sentAt
-		}
+	since, ok := x.waitsSince()
+	if !ok {
+		since = time.Now()
 	}
 	return since.Add(x.Route.Timeouts.Response)
 }
@@ -85,7 +83,7 @@ func skipToResponse(up *http1.Conn, until time.Time, limits http1.Limits) {
 	var r http1.Response
 	for range maxInterim {
 		head, err := up.ReadHead(limits)
-		if err != nil || r.Parse(head, nil) != nil || r.Status >= http.StatusOK || r.Status == http.StatusSwitchingProtocols {
+		if err != nil || r.ParseUntidy(head, nil) != nil || r.Status >= http.StatusOK || r.Status == http.StatusSwitchingProtocols {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
 const (
@@ -20,12 +21,13 @@ var errTooManyInterim = errors.New("too many interim responses")
 
 // await reads response heads until the final one, and forwards interim ones.
 func (x *Exchange) await(sent time.Time) outcome {
-	x.sentAt = sent
-	wait := WatchAfter
+	x.sentAt, x.wait = sent, wait{lookedAt: sent, heardAt: sent}
+	defer x.endWait()
+	patience := WatchAfter
 	if x.expects {
-		wait = x.Config.Continue
+		patience = x.Config.Continue
 	}
-	x.up.ReadWithin(sent, wait)
+	x.up.ReadWithin(sent, patience)
 	for interim := 0; ; {
 		if o := x.upload.verdict(); o != answered {
 			return o
@@ -35,7 +37,10 @@ func (x *Exchange) await(sent time.Time) outcome {
 			if o := x.upload.verdict(); o != answered {
 				return o
 			}
-			if !x.extendWait(sent) {
+			if !x.look(time.Now()) {
+				return failed
+			}
+			if !x.extendWait() {
 				return timedOut
 			}
 		case o != answered, x.Response.Status >= 200, x.Response.Status == http.StatusSwitchingProtocols:
@@ -54,16 +59,17 @@ func (x *Exchange) await(sent time.Time) outcome {
 // head reads the next head of the response, an interim one included, or returns
 // pending where it has not come yet.
 func (x *Exchange) head() outcome {
-	head, err := x.up.ReadHead(http1.Limits{Head: int(x.Config.Limits.ResponseHead)})
+	head, err := x.up.ReadHead(x.responseLimits())
 	switch {
 	case err == nil:
 		if x.c.Recall.forbid(); x.c.Recall.happened() { // the body would be cut off
 			return failed
 		}
 		x.responded = true
-		if err := x.Response.Parse(head, x.Request.Method); err != nil {
+		if err := x.Response.ParseUntidy(head, x.Request.Method); err != nil {
 			return x.reject(err)
 		}
+		x.isLast = x.isLast || x.Response.Close
 		if x.Response.ConnectionAuth && x.Response.Status >= 200 {
 			x.keepChallenged(x.c)
 		}
@@ -73,24 +79,36 @@ func (x *Exchange) head() outcome {
 	}
 	x.responded = x.responded || x.up.Buffered() > 0
 	x.noteReset(err)
+	if upstream.IsRefusal(err) {
+		x.policy.LogRefusal(x.instance, err)
+	}
 	if http1.IsMalformed(err) {
 		return x.reject(err)
 	}
 	return failed
 }
 
+func (x *Exchange) responseLimits() http1.Limits {
+	return http1.Limits{Head: int(x.Config.Limits.ResponseHead), Untidy: true}
+}
+
 // reject ends a try whose response is invalid. Another instance is not asked.
 func (x *Exchange) reject(err error) outcome {
 	x.responded, x.malformed = true, true
-	t := x.instance.Target()
-	x.c.Log.Warn("response refused", "instance", t.ID, "addr", t.Addr, "limit", x.Config.Limits.ResponseHead, "error", err)
+	x.logInvalid(err)
 	return failed
+}
+
+func (x *Exchange) logInvalid(err error) {
+	t := x.instance.Target()
+	x.c.Log.Warn("response refused", "instance", t.ID, "addr", t.Addr, "route", x.Route.Name, "request_id", string(x.RequestID[:]),
+		"limit", x.Config.Limits.ResponseHead, "error", err)
 }
 
 // extendWait is called each time the instance was silent for the time that it had. It
 // forwards the body, or watches the client, and extends the time. It returns false when
 // the route's timeout is over.
-func (x *Exchange) extendWait(sent time.Time) bool {
+func (x *Exchange) extendWait() bool {
 	if x.expects {
 		// The instance does not support expectations. The client gets the proxy's 100 if
 		// it waits for one, and sends the body.
@@ -105,21 +123,15 @@ func (x *Exchange) extendWait(sent time.Time) bool {
 	if x.upload == nil {
 		startUpload(x, false)
 	}
-	now := time.Now()
-	limit := x.Route.Timeouts.Response
-	left := limit
-	if done := x.upload.finished.Load(); done != 0 {
-		since := time.Unix(0, done)
-		if since.Before(sent) {
-			since = sent
-		}
-		left = limit - now.Sub(since)
+	now, left := time.Now(), x.Route.Timeouts.Response
+	if since, ok := x.waitsSince(); ok {
+		left -= now.Sub(since)
 	}
 	if left <= 0 {
 		return false
 	}
 	x.up.Resume()
-	x.up.ReadWithin(now, left)
+	x.up.ReadWithin(now, x.wait.nextLook(now, left))
 	return true
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"time"
@@ -79,6 +80,7 @@ type Exchange struct {
 	committed bool          // a part of a response was sent: no retry is possible
 	continued bool          // a 100 was sent
 	holding   bool          // a response is kept until another instance is connected
+	wasMoved  bool          // it has left an instance that kept it waiting
 	switched  bool          // both sides have switched protocols: a tunnel follows
 	flow      flow
 
@@ -101,10 +103,15 @@ type try struct {
 	delivered bool    // bytes of the request may have been received
 	responded bool    // bytes of a response have
 	malformed bool    // and were invalid
+	isLast    bool    // some response, perhaps an interim one, has ruled out another request on up
 	reset     error   // of the instance, for this request alone and not the connection
 	upload    *upload // nil: the whole body was sent with the head, or waits for a 100
 
 	sentAt time.Time // when the wait for the response began; zero in an event loop
+	wait   wait
+	isDead bool // the instance's machine has acknowledged nothing on up
+
+	belowFastCGI net.Conn // the socket of up, if translate has wrapped it
 }
 
 // Instance returns the one that the request is at, or was.
@@ -298,7 +305,18 @@ func (x *Exchange) endTry(o outcome) (again, keep bool) {
 	case x.reset != nil && isGRPC(x.Request) && x.c.closeFor(x.reset): // an error page would hide the outcome
 		return false, false
 	}
-	return false, x.Answer(header.Answer{Status: http.StatusBadGateway, Text: "the instance closed the connection before its response"})
+	return false, x.Answer(header.Answer{Status: http.StatusBadGateway, Text: x.failure()})
+}
+
+// failure says why a try has failed.
+func (t *try) failure() string {
+	switch {
+	case t.malformed:
+		return "the instance's response was invalid"
+	case t.isDead:
+		return "the instance's machine did not acknowledge the request"
+	}
+	return "the instance closed the connection before its response"
 }
 
 // release ends the try. The connection returns to its pool if it can be reused, and is

@@ -18,6 +18,7 @@ func (x *Exchange) translate(at *upstream.Target) {
 	if at.Protocol != upstream.FastCGI || at.Tunnel {
 		return
 	}
+	x.belowFastCGI = x.up.Conn
 	c := fastcgi.NewConn(x.up.Conn, at.ID, x.Config.Private, x.c.ScriptLog)
 	if x.up.Conn = c; x.stored != nil {
 		x.up.Conn = c.Stored(x.stored)

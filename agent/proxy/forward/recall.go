@@ -9,6 +9,7 @@ const (
 	bound int32 = iota // only this instance can complete the request
 	repeatable
 	recalled
+	moved // recalled, and not for the same instance
 )
 
 // Try reports whether the request can be retried. The caller then closes the connection to its instance.
@@ -25,4 +26,8 @@ func (r *Recall) begin(x *Exchange) {
 
 func (r *Recall) forbid() { r.state.CompareAndSwap(repeatable, bound) }
 
-func (r *Recall) happened() bool { return r.state.Load() == recalled }
+func (r *Recall) move() bool { return r.state.CompareAndSwap(repeatable, moved) }
+
+func (r *Recall) happened() bool { return r.state.Load() >= recalled }
+
+func (r *Recall) hasMoved() bool { return r.state.Load() == moved }

@@ -120,12 +120,13 @@ func (x *Exchange) respond() {
 		f.encoder = x.c.encoders.Begin(x.Request, &x.Response, x.Config.Compress)
 	}
 	f.body.Begin(x.Response.Framing, x.Response.Length, x.Request.Minor == 0 || f.encoder != nil, keepTrailer)
+	f.body.AcceptUntidy()
 	f.chunk = f.encoder != nil || x.Response.Framing == http1.UntilClose && x.Request.Minor > 0
 	if x.Request.Minor == 0 && (x.Response.Framing == http1.Chunked || x.Response.Framing == http1.UntilClose) {
 		f.keep = false
 	}
 	c.Events.begin(&x.Response)
-	f.reusable = !x.Response.Close
+	f.reusable = !x.Response.Close && !x.isLast
 	c.Out = x.appendResponse(c.Out[:0], f.keep, f.chunk)
 	x.notes.heads += int64(len(c.Out))
 	if x.notes.logged {
@@ -148,7 +149,7 @@ func (x *Exchange) Step(space []byte) Progress {
 		return x.OnInstanceError(f.failure)
 	case f.body.Done():
 		x.recordResponse()
-		x.release(f.reusable)
+		x.release(f.reusable && !f.body.WasUntidy())
 		f.keep = f.keep && x.body.Done()
 		return Ended
 	}
@@ -206,6 +207,9 @@ func (x *Exchange) OnInstanceError(err error) Progress {
 		x.End = accesslog.EndInstance
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			x.End = accesslog.EndInstanceTimeout
+		}
+		if http1.IsMalformed(err) {
+			x.logInvalid(err)
 		}
 		if !x.canceled(err) {
 			x.policy.RecordFailure("the response was incomplete")

@@ -12,6 +12,9 @@ func (x *Exchange) appendResponse(dst []byte, keep, chunk bool) []byte {
 	if r.Status >= 200 && x.c.offersHTTP3() && x.Response.Value("alt-svc") == nil {
 		dst = header.AppendAltSvc(dst, x.Request.Host)
 	}
+	if r.Status > 200 && r.Status < 400 && x.instance != nil && r.Value("location") != nil {
+		dst = x.ownPort().Apply(dst, from, x.Headers.Locations)
+	}
 	dst = x.Headers.ForStatus(r.Status).ApplyWith(x.Values(), x.Headers.Locations.Apply(dst, from), from)
 	dst = x.policy.AppendBinding(dst, session)
 	if len(x.LoginCookies) > 0 { // a shared cache would give the login to others
@@ -36,6 +39,14 @@ func (x *Exchange) appendResponse(dst []byte, keep, chunk bool) []byte {
 		dst = append(dst, "Connection: keep-alive\r\n"...)
 	}
 	return append(dst, "\r\n"...)
+}
+
+func (x *Exchange) ownPort() header.OwnPort {
+	t := x.instance.Target()
+	return header.OwnPort{
+		Instance: t.Addr, IP: t.IP, InstanceTLS: t.UsesTLS(), Host: string(x.Request.Host), HTTPS: x.Origin.HTTPS,
+		HTTPPort: x.Config.HTTPPort, HTTPSPort: x.Config.HTTPSPort,
+	}
 }
 
 // appendInterim adds a 1xx as the client gets it.

@@ -14,12 +14,16 @@ func (x *Exchange) planRetry() bool {
 	if x.canceled(x.reset) {
 		return false
 	}
-	if x.c.Recall.happened() {
+	if x.c.Recall.happened() || x.isDead {
 		x.since = time.Now()
 	}
 	stale := !x.refreshAfter(x.instance) && x.reused && !x.responded && x.reset == nil
-	if !stale {
-		x.policy.RecordFailure("the connection was closed")
+	switch {
+	case x.c.Recall.hasMoved():
+		stale, x.wasMoved = false, true
+		x.policy.Refresh()
+	case !stale:
+		x.policy.RecordFailure(x.failure())
 	}
 	x.c.Log.Debug("attempt failed", "instance", t.ID, "addr", t.Addr, "attempt", x.Tries, "stale", stale)
 	switch {
@@ -115,7 +119,7 @@ func (x *Exchange) discard(old *try) {
 			break
 		}
 	}
-	if body.Done() && !x.Response.Close && x.body.Done() {
+	if body.Done() && !x.Response.Close && !old.isLast && x.body.Done() {
 		old.pool.Put(old.up, time.Now())
 	} else {
 		old.up.Close()

@@ -53,6 +53,15 @@ func (l Locations) replace(location string) string {
 	return out
 }
 
+func (l Locations) matches(location string) bool {
+	for old := range l {
+		if _, found := cutBeginning(location, old); found {
+			return true
+		}
+	}
+	return false
+}
+
 // joinLocation appends a rest so that it cannot begin or continue a host. Browsers ignore tabs.
 func joinLocation(beginning, rest string) string {
 	_, afterScheme, hasHost := strings.Cut(beginning, "//")

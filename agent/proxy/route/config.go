@@ -27,6 +27,8 @@ type Config struct {
 	SessionTTL  time.Duration // after which the cluster deletes an unused session
 	Continue    time.Duration // how long an instance may take to respond to an expectation
 
+	ServiceTLS map[string]upstream.TLS // replaces InstanceTLS for these services
+
 	Private *private.Files // what no route serves or runs
 }
 

@@ -148,6 +148,15 @@ func (m *loopMux) Wake() {
 	}
 }
 
+// WithSocket calls f with the descriptor, unless that is closed.
+func (m *loopMux) WithSocket(f func(fd int)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		f(m.FD)
+	}
+}
+
 // serve carries a stream in the loop.
 func (m *loopMux) serve(stream net.Conn) {
 	c := &loopClient{loop: m.loop, peer: m.c.Peer, parent: &m.c.shared}

@@ -2,11 +2,9 @@ package upstream
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
@@ -17,10 +15,13 @@ import (
 	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 )
 
-var errProtocol = errors.New("the instance speaks TLS, but not HTTP/2")
+var (
+	errProtocol  = errors.New("the instance speaks TLS, but not HTTP/2")
+	errHandshake = errors.New("TLS handshake")
+)
 
-// secure reports whether the instance uses TLS.
-func (k *Key) secure() bool { return k.Protocol == HTTPS || k.Protocol == H2 }
+// UsesTLS reports whether the instance does.
+func (k *Key) UsesTLS() bool { return k.Protocol == HTTPS || k.Protocol == H2 }
 
 // Dialer returns what connects to the instance, unless it needs a tunnel.
 func (t *Target) Dialer() endpoint.Dialer {
@@ -41,8 +42,10 @@ func (t *Target) dial(home http2.EventLoop, c *Client, protocol string) (net.Con
 	if t.SendProxy != "" {
 		err = t.sendHeader(nc, c)
 	}
-	if err == nil && t.secure() {
-		nc, err = t.handshake(nc, s, protocol)
+	if err == nil && t.UsesTLS() {
+		if nc, err = t.handshake(nc, s, protocol); err != nil {
+			err = fmt.Errorf("%w: %w", errHandshake, err)
+		}
 	}
 	if err != nil {
 		nc.Close()
@@ -84,16 +87,9 @@ func (t *Target) sendHeader(nc net.Conn, c *Client) error {
 
 // handshake does the TLS handshake on nc. It returns a connection also with an error.
 func (t *Target) handshake(nc net.Conn, s *Settings, protocol string) (net.Conn, error) {
-	name := strings.Replace(s.TLS.Name, "*", t.Service, 1)
-	if name == "" && endpoint.IsSocket(t.Addr) {
-		name = "localhost"
-	} else if name == "" {
-		name, _, _ = net.SplitHostPort(t.Addr) // the address has a port
-	}
-	c := tlsconn.Client(nc, &tls.Config{
-		RootCAs: s.TLS.Roots, ServerName: name, InsecureSkipVerify: s.TLS.SkipVerify, ClientSessionCache: s.TLS.Sessions,
-		NextProtos: []string{protocol}, MinVersion: tls.VersionTLS12,
-	})
+	config := s.TLS.Config(t.Service, t.Addr)
+	config.NextProtos = []string{protocol}
+	c := tlsconn.Client(nc, config)
 	if err := c.HandshakeContext(t.alive); err != nil {
 		return nc, err //nolint:wrapcheck // the error is clear without context
 	}

@@ -2,8 +2,6 @@ package upstream
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"net"
 	"net/netip"
 	"strings"
@@ -59,14 +57,6 @@ type Settings struct {
 	TLS          TLS
 
 	NamedElsewhere bool // see endpoint.Dialer
-}
-
-// TLS has the settings for instances that use TLS.
-type TLS struct {
-	Roots      *x509.CertPool // authorities of their certificates; nil: the system's
-	Name       string         // the name in their certificates, with the service's name in place of "*"; "": their address
-	SkipVerify bool           // accept any certificate
-	Sessions   tls.ClientSessionCache
 }
 
 // Tunnel connects to an instance that listens only on the machine of its member. It prefers a
@@ -197,7 +187,7 @@ func (t *Target) newPools(c *Client) Pools {
 		return Pools{Requests: http1}
 	}
 	mux := http2.NewClient(http2.ClientOptions{
-		Dial: func(home http2.EventLoop) (net.Conn, error) { return t.dial(home, c, "h2") }, Secure: t.secure(), Go: t.opt.Go,
+		Dial: func(home http2.EventLoop) (net.Conn, error) { return t.dial(home, c, "h2") }, Secure: t.UsesTLS(), Go: t.opt.Go,
 		Limits: func() http2.Limits {
 			s := t.settings.Load()
 			return http2.Limits{Head: s.ResponseHead, Idle: s.Idle, Write: s.Send, Greet: s.Connect}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package endpoint
+
+func deliveryAt(int) Delivery { return Delivered }

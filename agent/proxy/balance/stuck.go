@@ -1,0 +1,240 @@
+package balance
+
+import (
+	"math"
+	"math/bits"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// An instance is stuck if it leaves nearly all requests waiting, for several clients, while its siblings answer.
+
+const (
+	// waitingPerAnswer is how many clients have to wait for each request that was answered in the last answerSeconds.
+	waitingPerAnswer, answerSeconds = 3, 3
+	// stuckSeconds is how long that has to last. Meanwhile the other proxies can say what speaks for the instance.
+	stuckSeconds = 5
+	// excuseTime is how long another proxy's word counts that a page waits at several instances.
+	excuseTime = 30 * time.Second
+	// returnSeconds is how long evidence is ignored after a return, since other proxies may still report the old one.
+	returnSeconds = 5
+	// probePause is the least time between a probe that was answered and the next one.
+	probePause = 5 * time.Second
+	// stayOut is by how much each review prolongs the ejection of a silent instance.
+	stayOut = 2 * time.Second
+)
+
+// Delays is what one proxy, or several, know of the requests that an instance leaves waiting.
+type Delays struct {
+	Waiting  uint64 // clients
+	Clients  uint64 // has a bit for each, so that a client at many proxies does not pass for several
+	Answered uint64 // requests, lately and within LongWait
+	Excused  uint64 // has a bit for each of its pages that waits at a sibling too, and is prompt at none
+	IsStuck  bool   // is the proxy's verdict
+}
+
+func (d Delays) plus(o Delays) Delays {
+	return Delays{Waiting: d.Waiting + o.Waiting, Clients: d.Clients | o.Clients, Answered: d.Answered + o.Answered, Excused: d.Excused | o.Excused}
+}
+
+func bitOf(n uint64) uint64 { return 1 << (n % 64) }
+
+func (d Delays) areTooMany() bool {
+	return bits.OnesCount64(d.Clients) >= severalClients && d.Waiting >= waitingPerAnswer*d.Answered
+}
+
+// review is the state of an instance between two calls of Review, which alone uses the plain fields.
+type review struct {
+	answers  [answerSeconds]uint64 // their total in each of the last seconds, the oldest first
+	seconds  int                   // for which it has had too many delays; negative after a return
+	returned time.Time
+	isOut    bool // it is ejected for being stuck
+	probedAt time.Time
+
+	isProbing, isSilent atomic.Bool // see Probed
+	delays              atomic.Pointer[Delays]
+}
+
+// Delays returns what the last review has found at this proxy.
+func (b *Backend) Delays() Delays {
+	if d := b.review.delays.Load(); d != nil {
+		return *d
+	}
+	return Delays{}
+}
+
+// Reviewer does what a review cannot do itself.
+type Reviewer interface {
+	// OthersDelays returns what each other proxy has published of an instance.
+	OthersDelays(*Instance) []Delays
+	// Probe starts a request of the proxy's own, and calls Probed with its result. Silence counts only if the sibling
+	// answers the same request, unless that is nil.
+	Probe(i, sibling *Instance)
+	// OnStuck is called when an instance is ejected for some time.
+	OnStuck(*Instance, time.Duration)
+}
+
+// Probed takes the result of Reviewer.Probe.
+func (b *Backend) Probed(isSilent bool) {
+	b.review.isSilent.Store(isSilent)
+	b.review.isProbing.Store(false)
+}
+
+// Review ejects the instances that are stuck, and moves the requests that wait for an instance which gets no new ones.
+// One goroutine calls it once a second. o is nil if no route ejects the service's instances.
+func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
+	g.mu.Lock()
+	all := g.members
+	g.mu.Unlock()
+	if len(all) < 2 {
+		o = nil
+	}
+	waiting, awaited := make([][]*Wait, len(all)), pages{}
+	for n, i := range all {
+		waiting[n] = i.waits.recent(i.review.returned, now)
+		for _, w := range waiting[n] {
+			if w.isLong(now) {
+				awaited.add(w, i.Backend)
+			}
+		}
+	}
+	g.replacePages(awaited)
+	for n, i := range all {
+		var others Delays
+		for _, d := range by.OthersDelays(i) {
+			others = others.plus(d)
+		}
+		d := i.weigh(waiting[n], awaited, others.Excused, now)
+		if o != nil {
+			i.judge(d.plus(others), o, by, now)
+			i.probeIfDue(waiting[n], d, all, by, now)
+		} else {
+			d, i.review.isOut, i.review.seconds = Delays{}, false, 0
+			i.review.isSilent.Store(false)
+		}
+		if d.IsStuck = i.review.isOut || i.review.seconds >= stuckSeconds; d != i.Delays() {
+			i.review.delays.Store(&d)
+		}
+		hasFailed := i.review.isOut || !i.IsUsable() && !i.Maintenance
+		if hasFailed && slices.ContainsFunc(all, func(to *Instance) bool { return to.replaces(i, now) }) {
+			i.waits.moveAll()
+		}
+	}
+}
+
+// replaces reports whether the instance could take the requests of another one.
+func (i *Instance) replaces(other *Instance, now time.Time) bool {
+	return i.Backend != other.Backend && i.TakesNewClients() && !i.LastResort && !i.isAvoided(now)
+}
+
+// weigh returns this proxy's evidence. A client counts if a sibling has answered one request for the same page
+// promptly. An unanswered probe counts like several clients, and lets all others count.
+func (i *Instance) weigh(waiting []*Wait, awaited pages, excused uint64, now time.Time) Delays {
+	d, isSilent := Delays{Answered: i.countAnswers()}, i.review.isSilent.Load()
+	if isSilent {
+		d.Waiting, d.Clients = severalClients, 1<<severalClients-1
+	}
+	counted, matched := map[uint64]bool{}, map[*page]float64{}
+	for _, w := range waiting {
+		p, isProven := awaited[w.Page], false
+		if p != nil && w.isLong(now) {
+			if excused&bitOf(w.Page) != 0 {
+				p.excusedAt = now
+			}
+			if len(p.waitsAt) > 1 && math.Round(p.before) == 0 && p.isKnown {
+				d.Excused |= bitOf(w.Page)
+			}
+			isProven = matched[p] < math.Round(p.before) && now.Sub(p.excusedAt) > excuseTime
+		}
+		if !counted[w.Client] && (isProven || isSilent) {
+			counted[w.Client] = true
+			matched[p]++
+			d.Waiting, d.Clients = d.Waiting+1, d.Clients|bitOf(w.Client)
+		}
+	}
+	return d
+}
+
+// countAnswers returns how many requests were answered within LongWait in the last answerSeconds.
+func (i *Instance) countAnswers() uint64 {
+	late, total := i.waits.late.Load(), uint64(0) // first, since it is raised last
+	for class := 1; class < len(i.Responses); class++ {
+		total += i.Responses[class].Load()
+	}
+	r := &i.review
+	total -= late
+	oldest := r.answers[0]
+	copy(r.answers[:], r.answers[1:])
+	r.answers[answerSeconds-1] = total
+	return total - min(oldest, total)
+}
+
+// judge ejects the instance by the evidence of all proxies, keeps it out, or notes its return.
+func (i *Instance) judge(d Delays, o *route.Outlier, by Reviewer, now time.Time) {
+	switch r := &i.review; {
+	case r.isOut && (r.isSilent.Load() || r.isProbing.Load()):
+		if until := now.Add(stayOut); !i.isEjected(until) {
+			i.keepOut(until)
+		}
+	case r.isOut && !i.isEjected(now):
+		r.isOut, r.seconds, r.returned = false, -returnSeconds, now
+	case r.isOut:
+	case r.seconds < 0:
+		r.seconds++
+	case !d.areTooMany() || !i.IsUsable():
+		r.seconds = 0
+	default:
+		if r.seconds++; r.seconds < stuckSeconds {
+			return
+		}
+		if length := i.service.eject(i, o, now); length > 0 || i.isEjected(now) {
+			r.isOut, r.probedAt = true, time.Time{}
+			i.service.wakeQueue()
+			by.OnStuck(i, length)
+		}
+	}
+}
+
+// probeIfDue starts a probe if its silence would make the instance stuck, or keep it out.
+func (i *Instance) probeIfDue(waiting []*Wait, d Delays, all []*Instance, by Reviewer, now time.Time) {
+	r := &i.review
+	var sibling *Instance
+	switch {
+	case r.isProbing.Load():
+		return
+	case r.isSilent.Load(): // until it answers
+	case r.isOut && r.probedAt.IsZero():
+		sibling = i.bestSibling(all, now)
+	case r.isOut, !i.IsUsable(), now.Sub(r.probedAt) < probePause, uint64(len(waiting))+severalClients < waitingPerAnswer*d.Answered:
+		return
+	case !slices.ContainsFunc(waiting, func(w *Wait) bool { return w.Since.After(r.probedAt) }): // a long poll costs one at most
+		return
+	default:
+		sibling = i.bestSibling(all, now)
+	}
+	if sibling != nil || r.isSilent.Load() {
+		r.probedAt = now
+		r.isProbing.Store(true)
+		by.Probe(i, sibling)
+	}
+}
+
+// bestSibling returns the instance that is most likely to answer a probe, or nil. Several members may have
+// registered one process, so without traffic one of the same member is the best guess.
+func (i *Instance) bestSibling(all []*Instance, now time.Time) (best *Instance) {
+	most := -1.0
+	for _, o := range all {
+		score := 2*float64(o.Delays().Answered) + rand.Float64()
+		if o.Member == i.Member {
+			score++
+		}
+		if o.Backend != i.Backend && o.IsUsable() && !o.isAvoided(now) && score > most {
+			best, most = o, score
+		}
+	}
+	return best
+}

@@ -1,0 +1,179 @@
+package proxy
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// dropPackets has a socket drop all that it receives, without an acknowledgement.
+func dropPackets(t *testing.T, nc net.Conn) {
+	t.Helper()
+	raw, err := nc.(*net.TCPConn).SyscallConn()
+	if err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			drop := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
+			err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &drop})
+		})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startWithShortConnect is a rig whose instances have the default time to acknowledge a request.
+func startWithShortConnect(t *testing.T, apps ...balance.Info) *rig {
+	cfg := routeConfig(func(r *route.Route) { r.Timeouts.Connect = time.Second + 1 })
+	cfg.InstanceTLS.SkipVerify = true
+	return startRig(t, setup{cfg: cfg, apps: apps})
+}
+
+// After a firewall has forgotten the idle connections, one request finds that out, and no other one has to.
+func TestDeadConnection_isReplacedWithItsSiblings(t *testing.T) {
+	t.Parallel()
+	for _, protocol := range []string{"http1", "https", "h2"} {
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			var conns sync.Map
+			var together sync.WaitGroup
+			together.Add(4)
+			app := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) {
+				if q.URL.Path == "/together" {
+					together.Done()
+					together.Wait()
+				}
+			}))
+			app.Listener = &notingListener{app.Listener, &conns}
+			if app.EnableHTTP2 = protocol == "h2"; protocol == "http1" {
+				app.Start()
+			} else {
+				app.StartTLS()
+			}
+			t.Cleanup(func() { app.CloseClientConnections(); app.Close() })
+			r := startWithShortConnect(t, balance.Info{
+				Service: "shop", ID: "a", Member: "m1", Addr: app.Listener.Addr().String(), Protocol: protocol, Weight: 1, Health: balance.Passing,
+			})
+			var first []*bufio.Reader
+			for range 4 {
+				_, in := r.send(t, "GET /together HTTP/1.1\r\nHost: x\r\n\r\n")
+				first = append(first, in)
+			}
+			for _, in := range first {
+				read(t, in, "GET")
+			}
+			eventually(t, "the connections are idle", func() bool { return r.Totals().InFlight == 0 })
+			for nc := range conns.Range {
+				dropPackets(t, nc.(net.Conn))
+			}
+			var parallel []*bufio.Reader
+			for _, n := range []int{1, 4} {
+				for range n {
+					_, in := r.send(t, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+					parallel = append(parallel, in)
+				}
+				for _, in := range parallel[len(parallel)-n:] {
+					if resp, body := read(t, in, "GET"); resp.StatusCode != 200 {
+						t.Fatal(resp.Status, body)
+					}
+				}
+			}
+			if tries := r.Totals().Requests; tries != 4+2+4 {
+				t.Errorf("%d tries, want one retry", tries)
+			}
+		})
+	}
+}
+
+type notingListener struct {
+	net.Listener
+	conns *sync.Map
+}
+
+func (l *notingListener) Accept() (net.Conn, error) {
+	nc, err := l.Listener.Accept()
+	if err == nil {
+		l.conns.Store(nc, true)
+	}
+	return nc, err
+}
+
+func TestDeadConnection_failsAPostWithoutARetry(t *testing.T) {
+	t.Parallel()
+	deaf := startApp(t, "deaf", func(nc net.Conn) {
+		if _, err := http.ReadRequest(bufio.NewReader(nc)); err == nil {
+			dropPackets(t, nc)
+			_, _ = io.WriteString(nc, "HTTP/1.1 100 Continue\r\n\r\n")
+			_, _ = io.Copy(io.Discard, nc)
+		}
+	})
+	r := startWithShortConnect(t, instanceOf(deaf, "m1"))
+	nc, in := r.send(t, "POST / HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
+	read(t, in, "POST")
+	if _, err := io.WriteString(nc, "ab"); err != nil {
+		t.Fatal(err)
+	}
+	if resp, body := read(t, in, "POST"); resp.StatusCode != 502 || !strings.Contains(body, "did not acknowledge") || r.Totals().Requests != 1 {
+		t.Error(resp.Status, body, r.Totals())
+	}
+}
+
+// The application's machine acknowledges that it has no room, for longer than a dead connection may last.
+func TestUpload_waitsForABusyApplication(t *testing.T) {
+	t.Parallel()
+	const size = 32 << 20
+	busy := startApp(t, "busy", func(nc net.Conn) {
+		<-time.After(10 * time.Second)
+		if q, err := http.ReadRequest(bufio.NewReader(nc)); err == nil {
+			n, _ := io.Copy(io.Discard, q.Body)
+			_, _ = fmt.Fprintf(nc, "HTTP/1.0 200 OK\r\n\r\n%d", n)
+		}
+	})
+	r := startWithShortConnect(t, instanceOf(busy, "m1"))
+	_, in := r.send(t, fmt.Sprintf("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("x", size)))
+	if resp, body := read(t, in, "PUT"); body != fmt.Sprint(size) {
+		t.Error(resp.Status, body)
+	}
+}
+
+// When an instance's check fails, a GET that waits for it goes elsewhere. A POST stays, and runs once.
+func TestFailedCheck_movesWhatIsSafe(t *testing.T) {
+	t.Parallel()
+	var arrived atomic.Int32
+	thaw := make(chan struct{})
+	frozen := startApp(t, "frozen", func(nc net.Conn) {
+		if _, err := http.ReadRequest(bufio.NewReader(nc)); err == nil {
+			arrived.Add(1)
+			<-thaw
+			_, _ = io.WriteString(nc, "HTTP/1.0 200 OK\r\n\r\nfrozen")
+		}
+	})
+	endFreeze := sync.OnceFunc(func() { close(thaw) })
+	defer endFreeze()
+	bad, good := instanceOf(frozen, "m1"), instanceOf(startApp(t, "good", echo("good")), "m2")
+	r := startRig(t, setup{cfg: routeConfig(func(*route.Route) {}), apps: []balance.Info{bad}})
+	_, post := r.send(t, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
+	_, get := r.send(t, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+	eventually(t, "both wait", func() bool { return arrived.Load() == 2 })
+	bad.Health = balance.Critical
+	r.SetInstances([]balance.Info{bad, good})
+	if resp, body := read(t, get, "GET"); !strings.HasPrefix(body, "good") {
+		t.Error(resp.Status, body)
+	}
+	endFreeze()
+	if resp, body := read(t, post, "POST"); body != "frozen" || r.counters("good").Requests != 1 {
+		t.Error(resp.Status, body, r.counters("good"))
+	}
+}

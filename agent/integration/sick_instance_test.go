@@ -118,7 +118,7 @@ func TestInstanceTLS_ofEachService(t *testing.T) {
 	text, blocks := "", ""
 	for name, c := range cases {
 		port := app.Listener.Addr().(*net.TCPAddr).Port
-		text += fmt.Sprintf("service %q {\nport = %d\nprotocol = \"https\"\n}\nroute %[1]q { path = \"/%[1]s\" }\n", name, port)
+		text += fmt.Sprintf("service %q {\naddress = \"127.0.0.1\"\nport = %d\nprotocol = \"https\"\n}\nroute %[1]q { path = \"/%[1]s\" }\n", name, port)
 		blocks += fmt.Sprintf("instance_tls %q {\n%s\n}\n", name, c.block)
 	}
 	file := filepath.Join(dir, "site.hcl")

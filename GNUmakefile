@@ -202,6 +202,12 @@ bench-keys: bench-build setup ## compare commands on busy keys, a million keys a
 soak: bench-build ## run logins, short-lived keys and an overflowing cache for 20 minutes, and kill an agent; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS) -soak=20m
 
+.PHONY: bench-instances
+bench-instances: bench-build ## make an instance of gunicorn or php-fpm sick, and compare how long users suffer with HAProxy (as root); ONLY, REPORT
+	@scripts/setup-chaos.sh
+	@GO="$(GO)" scripts/setup-bench-proxy.sh
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/instances $(BENCH_FLAGS) -only='$(ONLY)'
+
 .PHONY: bench-servlets
 bench-servlets: ## compare the latency that the library for Java adds with that of Spring Session and Redis; ROUNDS (5)
 	@ROUNDS=$(ROUNDS) scripts/clients/servlets/bench.sh

@@ -11,6 +11,7 @@ missing=()
 command -v haproxy >/dev/null || missing+=(haproxy)
 command -v nginx >/dev/null || missing+=(nginx)
 compgen -G '/usr/sbin/php-fpm*' >/dev/null || missing+=(php-fpm)
+command -v gunicorn >/dev/null || missing+=(gunicorn)
 command -v taskset >/dev/null || missing+=(util-linux)
 if [ ${#missing[@]} -gt 0 ]; then
 	sudo=

@@ -3,6 +3,8 @@ package config
 import (
 	"crypto/x509"
 	"encoding/base64"
+	"errors"
+	"io/fs"
 	"net/url"
 	"slices"
 	"strings"
@@ -80,6 +82,8 @@ func (l *loader) checkPair(path, cert, key string, used bool) {
 	case used:
 		if _, err := pemfile.KeyPair(cert, key); err != nil && key == "" {
 			l.fail(path+".cert_file", cert, "cannot be used without key_file: "+err.Error())
+		} else if missing := (*fs.PathError)(nil); errors.As(err, &missing) && missing.Path == key {
+			l.fail(path+".key_file", key, reason(err))
 		} else if err != nil {
 			l.fail(path+".cert_file", cert, "cannot be used with key_file: "+err.Error())
 		}

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -29,7 +31,11 @@ func (p *Proxy) TLSOf(service string) upstream.TLS {
 	if i := slices.IndexFunc(p.InstanceTLS, func(own InstanceTLS) bool { return own.Service == service }); i >= 0 {
 		t = p.InstanceTLS[i]
 	}
-	return upstream.TLS{Roots: t.CA.Pool(), Name: t.ServerName, SkipVerify: t.SkipVerify, Certificate: t.certificate}
+	settings := fmt.Appendf(nil, "%q %q %t", t.CA.pem, t.ServerName, t.SkipVerify)
+	if t.certificate != nil {
+		settings = fmt.Appendf(settings, "%q", t.certificate.Certificate)
+	}
+	return upstream.TLS{Roots: t.CA.Pool(), Name: t.ServerName, SkipVerify: t.SkipVerify, Certificate: t.certificate, Fingerprint: sha256.Sum256(settings)}
 }
 
 func (p *Proxy) checkInstanceTLS(l *loader) {

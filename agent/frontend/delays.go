@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
@@ -40,17 +41,26 @@ func stuckInstances(s *catalog.Snapshot) (out []outcomes.Fault) {
 	return out
 }
 
+// probeRequest is the argument of rpc.ProbeInstance.
+type probeRequest struct {
+	ID    string
+	Limit time.Duration
+}
+
+// probeDelivery is how long the two messages of rpc.ProbeInstance may take.
+const probeDelivery = 2 * time.Second
+
 func (f *Frontend) handleProbes() {
-	rpc.Handle(f.transport, rpc.ProbeInstance, func(ctx context.Context, _ wire.Hello, id string) (proxy.ProbeResult, error) {
-		return f.instances.Probe(ctx, id), nil
+	rpc.Handle(f.transport, rpc.ProbeInstance, func(ctx context.Context, _ wire.Hello, q probeRequest) (proxy.ProbeResult, error) {
+		return f.instances.Probe(ctx, q.ID, q.Limit)
 	})
 }
 
-// witnesses implements proxy.Witnesses.
-type witnesses struct{ *Frontend }
+// evidence implements proxy.Evidence.
+type evidence struct{ *Frontend }
 
-// Delays implements proxy.Witnesses.
-func (f witnesses) Delays() map[proxy.Place][]balance.Delays {
+// Delays implements proxy.Evidence.
+func (f evidence) Delays() map[proxy.Place][]balance.Delays {
 	out := map[proxy.Place][]balance.Delays{}
 	for _, r := range f.catalog.Snapshot().Delays(f.self) {
 		at := proxy.Place{Member: r.Member, ID: r.Instance}
@@ -59,18 +69,18 @@ func (f witnesses) Delays() map[proxy.Place][]balance.Delays {
 	return out
 }
 
-// Probe implements proxy.Witnesses. The instance's agent sends the request, since it knows how users address the instance.
-func (f witnesses) Probe(ctx context.Context, at proxy.Place) proxy.ProbeResult {
-	if at.Member == f.self {
-		return f.instances.Probe(ctx, at.ID)
+// Probe implements proxy.Evidence. The instance's agent sends the request, since it knows how users address the instance.
+func (f evidence) Probe(ctx context.Context, at proxy.Place, limit time.Duration) (result proxy.ProbeResult, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, limit+probeDelivery)
+	defer cancel()
+	var err error
+	switch peer, isKnown := f.members.Peer(at.Member); {
+	case at.Member == f.self:
+		result, err = f.instances.Probe(ctx, at.ID, limit)
+	case isKnown: // an agent of an earlier release answers with an error
+		result, err = rpc.Ask[proxy.ProbeResult](ctx, f.transport, peer.Addr, rpc.ProbeInstance, probeRequest{at.ID, limit})
+	default:
+		return result, false
 	}
-	peer, ok := f.members.Peer(at.Member)
-	if !ok {
-		return proxy.ProbeFailed
-	}
-	result, err := rpc.Ask[proxy.ProbeResult](ctx, f.transport, peer.Addr, rpc.ProbeInstance, at.ID)
-	if err != nil { // also if that agent is of an earlier release
-		return proxy.ProbeFailed
-	}
-	return result
+	return result, err == nil
 }

@@ -65,7 +65,7 @@ type Instances interface {
 	// Registration returns an error where there is no instance of this id.
 	Registration(id string) (r api.ServiceRegistration, configured bool, err error)
 	// Probe sends one of them GET /.
-	Probe(ctx context.Context, id string) proxy.ProbeResult
+	Probe(ctx context.Context, id string, limit time.Duration) (proxy.ProbeResult, error)
 }
 
 // Options are what a frontend is built from.
@@ -156,7 +156,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: f.authority, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Count: f.countAt, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
-		Witnesses: witnesses{f}, Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own, Loops: o.Loops,
+		Evidence: evidence{f}, Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own, Loops: o.Loops,
 	})
 	if err != nil {
 		return nil, err

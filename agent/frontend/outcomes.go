@@ -56,6 +56,8 @@ type Fault struct {
 	outcomes.Fault
 	// Who names the subject, and What says what it does.
 	Who, What string
+	// IsAvoided means that this proxy has ejected the instance, and has no request left there.
+	IsAvoided bool
 }
 
 // Faults returns where the users of the whole cluster have got too many errors lately, the gravest first.
@@ -82,6 +84,9 @@ func (f *Frontend) Faults() (out []Fault) {
 		switch {
 		case isStuck(found):
 			fault.What = "leaves its requests waiting while other instances answer"
+			fault.IsAvoided = slices.ContainsFunc(f.proxy.Counters(), func(c balance.Counters) bool {
+				return subjectOf(c) == found.Subject && !c.Ejected.IsZero() && c.InFlight == 0
+			})
 		case found.Rejected:
 			fault.What = fmt.Sprintf("answers %d %% of its requests with a 4xx status", rounded(found.Percent()))
 		case found.IsDown():

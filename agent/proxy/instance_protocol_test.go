@@ -70,6 +70,29 @@ func TestInstance_speaksSomethingElse(t *testing.T) {
 	}
 }
 
+func TestInstanceTLS_newSettingsEndOldConnections(t *testing.T) {
+	t.Parallel()
+	for _, protocol := range []string{"https", "h2"} {
+		app := httptest.NewUnstartedServer(http.NotFoundHandler())
+		app.EnableHTTP2 = protocol == "h2"
+		app.StartTLS()
+		t.Cleanup(app.Close)
+		cfg := h2cConfig()
+		cfg.InstanceTLS.SkipVerify = true
+		r := startRig(t, setup{cfg: cfg, apps: []balance.Info{
+			{Service: "shop", ID: "a", Member: "m1", Addr: app.Listener.Addr().String(), Weight: 1, Health: balance.Passing, Protocol: protocol},
+		}})
+		before, _ := r.request(t, "/", "")
+		cfg.InstanceTLS.SkipVerify, cfg.InstanceTLS.Fingerprint[0] = false, 1
+		if err := r.Reload(cfg); err != nil {
+			t.Fatal(err)
+		}
+		if after, _ := r.request(t, "/", ""); before.StatusCode != 404 || after.StatusCode < 502 {
+			t.Errorf("%s: %s, and then %s", protocol, before.Status, after.Status)
+		}
+	}
+}
+
 // Without h2c, the HTTP/2 preface is refused as an unsupported version, and an upgrade to
 // h2c is ignored.
 func TestH2_onlyWhereWanted(t *testing.T) {

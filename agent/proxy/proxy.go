@@ -50,7 +50,7 @@ type Options struct {
 	Own        *endpoint.Own     // where the agent listens; nil: nowhere
 	Peers      resolve.Peers     // nil: files are looked for on this machine alone
 	Count      CountAt           // nil: each agent counts its own requests for rate limits
-	Witnesses  Witnesses         // nil: instances are judged by this proxy's requests alone
+	Evidence   Evidence          // nil: instances are judged by this proxy's requests alone
 	Patience   time.Duration     // of a request that can go on without other members; 0: shortPatience
 	TagKey     []byte            // see SetTagKey
 	Position   int               // see SetPosition
@@ -100,7 +100,7 @@ type Proxy struct {
 	tunnel     upstream.Tunnel
 	own        *endpoint.Own
 	count      CountAt
-	witnesses  Witnesses
+	evidence   Evidence
 	patience   time.Duration
 	files      *resolve.Resolver
 	hidden     throttle.Log // of warnings that a balancer hides clients
@@ -160,7 +160,7 @@ func New(opt Options) (*Proxy, error) {
 		tunnel:       opt.Tunnel,
 		own:          opt.Own,
 		count:        opt.Count,
-		witnesses:    cmp.Or(opt.Witnesses, Witnesses(noWitnesses{})),
+		evidence:     cmp.Or(opt.Evidence, Evidence(noEvidence{})),
 		patience:     cmp.Or(opt.Patience, shortPatience),
 		observe:      opt.Observe,
 		tagKey:       opt.TagKey,
@@ -274,7 +274,7 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 	now := time.Now()
 	kept := make(map[upstream.Key]*balance.Backend, len(p.input))
 	for _, in := range p.input {
-		k := in.Key()
+		k := p.routing.keyOf(&in)
 		if kept[k] != nil {
 			continue // the list has it twice
 		}
@@ -330,7 +330,7 @@ func (p *Proxy) onlyLoadsLocked(list []balance.Info) bool {
 	}
 	for n := range list {
 		in := &list[n]
-		p.backends[in.Key()].SetLoad(in)
+		p.backends[p.routing.keyOf(in)].SetLoad(in)
 	}
 	return true
 }

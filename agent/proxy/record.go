@@ -30,7 +30,7 @@ func (x *exchange) RecordResponse() {
 	switch i := x.instance(); {
 	case x.waited >= balance.LongWait:
 		i.RecordLate()
-	case x.waited == 0 && class < 5 && i.ComparesPages():
+	case x.waited == 0 && class < 4 && i.ComparesPages():
 		i.RecordPrompt(pageOf(x.Request))
 	}
 	switch status := x.Response.Status; {
@@ -92,9 +92,9 @@ func (x *exchange) DropIdle() {
 
 // Waits implements forward.Policy.
 func (x *exchange) Waits(since time.Time, move func()) (end func(answered bool)) {
-	i, w := x.instance(), &balance.Wait{Client: x.chooser(), Page: pageOf(x.Request), Since: since, Counts: x.rt.Outlier.Failures > 0}
+	i, w := x.instance(), &balance.Wait{Client: x.clientKey(), Page: pageOf(x.Request), Since: since, Counts: x.rt.Outlier.Failures > 0}
 	if !x.rt.Sticky.Strict { // otherwise no other instance may be allowed to take it
-		w.Move = move
+		w.Move, w.Tried = move, slices.Clone(x.choose.Tried)
 	}
 	i.BeginWait(w)
 	return func(answered bool) {
@@ -104,9 +104,9 @@ func (x *exchange) Waits(since time.Time, move func()) (end func(answered bool))
 	}
 }
 
-// chooser identifies what has led the request to its instance, so that one visitor counts once. Addresses are of no
+// clientKey identifies what has led the request to its instance, so that one visitor counts once. Addresses are of no
 // use for that behind a CDN or NAT. A request that could have gone to any instance counts for itself.
-func (x *exchange) chooser() uint64 {
+func (x *exchange) clientKey() uint64 {
 	switch {
 	case x.client.Hash() != 0:
 		return x.client.Hash()

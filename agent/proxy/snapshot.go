@@ -101,6 +101,15 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 	return s
 }
 
+// keyOf names an instance for the connections to it.
+func (g *routing) keyOf(in *balance.Info) upstream.Key {
+	k := in.Key()
+	if k.UsesTLS() {
+		k.TLS = g.upstreamSettings(in).TLS.Fingerprint
+	}
+	return k
+}
+
 // upstreamSettings returns the settings for connections to an instance. An instance in
 // maintenance has no idle connections.
 func (g *routing) upstreamSettings(in *balance.Info) upstream.Settings {

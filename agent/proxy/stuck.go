@@ -10,35 +10,35 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// Witnesses are the other sources of evidence that an instance leaves requests waiting.
-type Witnesses interface {
-	// Probe has an instance's agent send it GET /, and waits for the response until ctx ends.
-	Probe(context.Context, Place) ProbeResult
+// Evidence is what the rest of the cluster knows of an instance that leaves requests waiting.
+type Evidence interface {
+	// Probe has an instance's agent send it GET /, and BLOCKS until that has taken some time. It reports whether the
+	// agent has replied.
+	Probe(context.Context, Place, time.Duration) (ProbeResult, bool)
 	// Delays returns what the other proxies have published of theirs.
 	Delays() map[Place][]balance.Delays
 }
 
-type noWitnesses struct{}
+type noEvidence struct{}
 
-func (noWitnesses) Probe(context.Context, Place) ProbeResult { return ProbeFailed }
-func (noWitnesses) Delays() map[Place][]balance.Delays       { return nil }
+func (noEvidence) Probe(context.Context, Place, time.Duration) (ProbeResult, bool) {
+	return ProbeResult{}, false
+}
+
+func (noEvidence) Delays() map[Place][]balance.Delays { return nil }
 
 // ProbeResult is how an instance has treated a probe.
-type ProbeResult uint8
-
-// The results.
-const (
-	ProbeFailed   ProbeResult = iota // with a status from 500, or for any reason other than time
-	ProbeAnswered                    // with a lower status
-	ProbeSilent
-)
+type ProbeResult struct {
+	Took   time.Duration // so far, if it still waits
+	IsGood bool          // it was answered with a status below 500
+}
 
 // An instance is silent if it leaves a probe unanswered for leastSilence, and for slowerBy times as long as a sibling.
 const (
-	promptProbe  = time.Second // a sibling is asked only after this time
-	leastSilence = 3 * time.Second
-	mostSilence  = 12 * time.Second
-	slowerBy     = 4
+	promptProbe    = time.Second // a sibling is asked only after this time
+	slowestSibling = 3 * time.Second
+	leastSilence   = 3 * time.Second
+	slowerBy       = 4
 )
 
 // Delays returns what this proxy knows of the requests that each instance leaves waiting.
@@ -67,7 +67,7 @@ func (r reviewer) reviewAll(now time.Time) {
 	r.mu.Lock()
 	services, outliers := maps.Clone(r.services), r.routing.outliers
 	r.mu.Unlock()
-	r.others = r.witnesses.Delays()
+	r.others = r.evidence.Delays()
 	for name, s := range services {
 		s.Review(outliers[name], r, now)
 	}
@@ -91,7 +91,7 @@ func (r reviewer) OthersDelays(i *balance.Instance) []balance.Delays { return r.
 
 // OnStuck implements balance.Reviewer.
 func (r reviewer) OnStuck(i *balance.Instance, length time.Duration) {
-	r.log.Warn("instance ejected", "instance", i.ID, "member", i.Name, "addr", i.Addr, "service", i.Service, "for", length,
+	r.log.Warn("instance ejected", "instance", i.ID, "member", i.Name, "addr", i.Addr, "service", i.Service, "at_least_for", length,
 		"reason", "it leaves its requests waiting while other instances answer")
 }
 
@@ -100,37 +100,19 @@ func (r reviewer) Probe(i, sibling *balance.Instance) {
 	r.probes.Go(func() { i.Probed(r.isSilent(i, sibling)) })
 }
 
-// isSilent BLOCKS for up to mostSilence.
-func (r reviewer) isSilent(i, sibling *balance.Instance) bool {
-	ctx, cancel := context.WithCancel(r.ctx)
-	defer cancel()
-	began, result := time.Now(), make(chan ProbeResult, 1)
-	r.probes.Go(func() { result <- r.witnesses.Probe(ctx, placeOf(i)) })
-	staysSilent := func(limit time.Duration) bool {
-		select {
-		case got := <-result:
-			return got == ProbeSilent
-		case <-time.After(limit - time.Since(began)):
-			return len(result) == 0 || <-result == ProbeSilent
-		case <-ctx.Done():
-			return false
+// isSilent BLOCKS while it probes. It knows nothing if an agent cannot be asked, or if the sibling is no better.
+func (r reviewer) isSilent(i, sibling *balance.Instance) (isSilent, isKnown bool) {
+	limit := leastSilence
+	if sibling != nil {
+		if own, ok := r.evidence.Probe(r.ctx, placeOf(i), promptProbe); !ok || own.Took < promptProbe {
+			return false, ok
 		}
+		other, ok := r.evidence.Probe(r.ctx, placeOf(sibling), slowestSibling)
+		if !ok || !other.IsGood || other.Took > slowestSibling {
+			return false, false
+		}
+		limit = max(limit, slowerBy*other.Took)
 	}
-	if sibling == nil {
-		return staysSilent(leastSilence)
-	}
-	if !staysSilent(promptProbe) {
-		return false
-	}
-	took, ok := r.timeProbe(sibling)
-	return ok && staysSilent(max(leastSilence, slowerBy*took))
-}
-
-// timeProbe returns how long an instance takes to answer a probe. It reports false if that is too long to compare with.
-func (r reviewer) timeProbe(i *balance.Instance) (time.Duration, bool) {
-	ctx, cancel := context.WithTimeout(r.ctx, mostSilence/slowerBy)
-	defer cancel()
-	began := time.Now()
-	result := r.witnesses.Probe(ctx, placeOf(i))
-	return time.Since(began), result == ProbeAnswered
+	own, ok := r.evidence.Probe(r.ctx, placeOf(i), limit)
+	return own.Took >= limit, ok
 }

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -19,7 +20,7 @@ const (
 )
 
 // homePage is the request of a probe.
-var homePage = api.ServiceCheck{HTTP: "/", Method: http.MethodGet, Healthy: "100-499", Timeout: api.Duration(2 * probeLimit)}
+var homePage = api.ServiceCheck{HTTP: "/", Method: http.MethodGet, Healthy: "100-499", Timeout: api.Duration(probeLimit)}
 
 // probes has one probe for each instance at a time, however many proxies ask.
 type probes struct {
@@ -32,6 +33,7 @@ type probes struct {
 }
 
 type probe struct {
+	began  time.Time
 	done   chan struct{}
 	result proxy.ProbeResult // to be read after done
 }
@@ -42,11 +44,11 @@ func newProbes() *probes {
 	return p
 }
 
-// Probe sends an instance GET /, and waits for the response until ctx ends.
-func (s *Services) Probe(ctx context.Context, id string) proxy.ProbeResult {
+// Probe sends an instance GET /, unless that is under way, and BLOCKS until the request has taken some time.
+func (s *Services) Probe(ctx context.Context, id string, limit time.Duration) (proxy.ProbeResult, error) {
 	r, _, err := s.Registration(id)
 	if err != nil {
-		return proxy.ProbeFailed
+		return proxy.ProbeResult{}, err
 	}
 	if parts := s.Parts(id); len(parts) > 0 { // the first has the clients of the registration's id
 		r.ID = parts[0].ID
@@ -54,9 +56,15 @@ func (s *Services) Probe(ctx context.Context, id string) proxy.ProbeResult {
 	p := s.probes.join(id, s.target(r))
 	select {
 	case <-p.done:
-		return p.result
+	case <-time.After(limit - time.Since(p.began)):
 	case <-ctx.Done():
-		return proxy.ProbeSilent
+		return proxy.ProbeResult{}, fmt.Errorf("waiting for a probe: %w", ctx.Err())
+	}
+	select {
+	case <-p.done:
+		return p.result, nil
+	default:
+		return proxy.ProbeResult{Took: time.Since(p.began)}, nil
 	}
 }
 
@@ -67,7 +75,7 @@ func (all *probes) join(id string, at check.Target) *probe {
 	if p := all.byID[id]; p != nil {
 		return p
 	}
-	p := &probe{done: make(chan struct{})}
+	p := &probe{began: time.Now(), done: make(chan struct{})}
 	if all.ctx.Err() != nil {
 		close(p.done)
 		return p
@@ -75,12 +83,12 @@ func (all *probes) join(id string, at check.Target) *probe {
 	all.byID[id] = p
 	all.running.Go(func() {
 		defer all.forget(id)
-		p.result = tryHomePage(all.ctx, at)
-		if close(p.done); p.result != proxy.ProbeSilent {
-			select {
-			case <-time.After(probeReuse):
-			case <-all.ctx.Done():
-			}
+		p.result.IsGood = check.Try(all.ctx, at, homePage) == nil
+		p.result.Took = time.Since(p.began)
+		close(p.done)
+		select {
+		case <-time.After(probeReuse):
+		case <-all.ctx.Done():
 		}
 	})
 	return p
@@ -98,16 +106,4 @@ func (all *probes) close() {
 	all.stop()
 	all.mu.Unlock()
 	all.running.Wait()
-}
-
-func tryHomePage(ctx context.Context, at check.Target) proxy.ProbeResult {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
-	defer cancel()
-	switch err := check.Try(ctx, at, homePage); {
-	case ctx.Err() != nil:
-		return proxy.ProbeSilent
-	case err != nil:
-		return proxy.ProbeFailed
-	}
-	return proxy.ProbeAnswered
 }

@@ -2,13 +2,13 @@ package status
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/catalog/load"
+	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 )
 
@@ -39,7 +39,7 @@ func (s *Status) Run(ctx context.Context) error {
 			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(&tokens, published.Warnings)...)
 			r.Warnings, r.Outcomes = append(r.Warnings, s.clockWarning()...), s.Frontend.SampleOutcomes()
 			r.Warnings, r.Delays = append(r.Warnings, s.roomWarning()...), s.Frontend.SampleDelays()
-			isUrgent := r.Role != published.Role || !slices.Equal(r.Delays, published.Delays) // proxies eject by delays
+			isUrgent := r.Role != published.Role || outcomes.AreDelaysUrgent(published.Delays, r.Delays)
 			if isNews(published, r) && (isUrgent || time.Since(publishedAt) >= publishPause(len(s.Cluster.Roster.Members()))) {
 				published, publishedAt = r, time.Now()
 				s.Cluster.Publish(r)

@@ -22,7 +22,7 @@ func (s *Status) userFindings() (out []verdict.Finding) {
 		if f.Instance != "" {
 			advice = "see its log on that machine, or run `rondel services maint -enable -id=" + f.Instance + "` there"
 		}
-		out = append(out, verdict.Finding{Check: verdict.Requests, Text: f.Who + " " + f.What, Advice: advice, Tolerable: true, Down: f.IsDown()})
+		out = append(out, verdict.Finding{Check: verdict.Requests, Text: f.Who + " " + f.What, Advice: advice, Tolerable: true, Down: f.IsDown(), Unseen: f.IsAvoided})
 	}
 	return out
 }

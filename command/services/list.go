@@ -58,7 +58,7 @@ func (c *List) run(ctx context.Context, client *api.Client, _ []string) error {
 	return c.Show(list, func(w io.Writer) error {
 		t := term.NewTable("Service", "ID", "Member", "Address", "State", "Weight", "Backup", "Load", "InFlight", "Queued", "NewSessions", "Tags", "Reason")
 		for _, i := range list {
-			t.Row(i.Name, i.ID, i.Member, cmp.Or(i.Socket, net.JoinHostPort(i.Address, strconv.Itoa(i.Port))), state(i), i.Weight, i.Backup, fmt.Sprintf("%.0f%%", i.Load*100), i.InFlight, i.Queued, i.NewSessions, strings.Join(i.Tags, ","), i.Reason)
+			t.Row(i.Name, i.ID, i.Member, cmp.Or(i.Socket, net.JoinHostPort(i.Address, strconv.Itoa(i.Port))), state(i), i.Weight, i.Backup, fmt.Sprintf("%.0f%%", i.Load*100), i.InFlight, i.Queued, i.NewSessions, strings.Join(i.Tags, ","), cmp.Or(i.Reason, i.Errors))
 		}
 		return t.Write(w)
 	})

@@ -26,6 +26,16 @@ type DelayRow struct {
 
 func (d Delays) lookBad() bool { return d.IsStuck || d.Waiting > 0 && d.Waiting >= d.Answered }
 
+// AreDelaysUrgent reports whether some rows differ so much from those published that other proxies may judge otherwise.
+func AreDelaysUrgent(published, next []DelayRow) bool {
+	return !slices.EqualFunc(published, next, func(a, b DelayRow) bool {
+		return a.Subject == b.Subject && a.IsStuck == b.IsStuck && a.Excused == b.Excused &&
+			areClose(a.Waiting, b.Waiting) && areClose(a.Answered+1, b.Answered+1)
+	})
+}
+
+func areClose(a, b uint64) bool { return 2*max(a, b) <= 3*min(a, b) }
+
 // PublishDelays returns those of a proxy's rows that the other members need. others is what they have published: an
 // instance that keeps a few requests of one proxy waiting may answer many of another.
 func PublishDelays(own, others []DelayRow) []DelayRow {

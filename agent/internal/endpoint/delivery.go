@@ -6,10 +6,6 @@ import (
 	"time"
 )
 
-// keepAlive ends a silent connection within 13 s after the other machine has gone, or a firewall has forgotten it.
-// It outlasts an outage of 5 s.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 4}
-
 // Delivery is what has become of the bytes that were written to a connection.
 type Delivery uint8
 
@@ -20,19 +16,39 @@ const (
 	Unacknowledged                 // TCP has sent them again, and the other machine has said nothing since
 )
 
-// DeliveryOf asks the kernel about a TCP connection. That may also be below TLS, or carry nc as one of its streams.
-func DeliveryOf(nc net.Conn) (d Delivery) {
+// DeliveryOf asks the kernel about a connection. It also returns for how long the other machine has acknowledged nothing.
+func DeliveryOf(nc net.Conn) (d Delivery, silence time.Duration) {
+	withSocket(nc, func(fd int) { d, silence = deliveryAt(fd) })
+	return d, silence
+}
+
+// keepAlive has the seconds before TCP's first keepalive probe and between further ones, and how many may fail.
+type keepAlive struct{ idle, interval, count int }
+
+var (
+	usualKeepAlive = keepAlive{15, 15, 9} // that of net.Dialer
+	quickKeepAlive = keepAlive{5, 2, 4}
+)
+
+// Watch has a connection fail within 13 s after the other machine has gone, or a firewall has forgotten it. It
+// outlasts an outage of 5 s.
+func Watch(nc net.Conn) { withSocket(nc, quickKeepAlive.set) }
+
+// Unwatch ends Watch, so that an idle stream or tunnel outlasts a long outage.
+func Unwatch(nc net.Conn) { withSocket(nc, usualKeepAlive.set) }
+
+// withSocket calls f with the descriptor of an open connection. That may also be below TLS, or carry nc as one of its streams.
+func withSocket(nc net.Conn, f func(fd int)) {
 	switch c := nc.(type) {
 	case interface{ NetConn() net.Conn }:
-		return DeliveryOf(c.NetConn())
+		withSocket(c.NetConn(), f)
 	case interface{ SharedConn() net.Conn }:
-		return DeliveryOf(c.SharedConn())
+		withSocket(c.SharedConn(), f)
 	case interface{ WithSocket(func(fd int)) }:
-		c.WithSocket(func(fd int) { d = deliveryAt(fd) })
+		c.WithSocket(f)
 	case syscall.Conn:
 		if raw, err := c.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { d = deliveryAt(int(fd)) }) // a closed connection fails at its next read
+			_ = raw.Control(func(fd uintptr) { f(int(fd)) }) // a closed connection fails at its next read
 		}
 	}
-	return d
 }

@@ -2,4 +2,8 @@
 
 package endpoint
 
-func deliveryAt(int) Delivery { return Delivered }
+import "time"
+
+func deliveryAt(int) (Delivery, time.Duration) { return Delivered, 0 }
+
+func (keepAlive) set(int) {}

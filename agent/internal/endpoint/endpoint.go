@@ -84,11 +84,7 @@ func explain(err error) error {
 func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	dialer := d.dialer(addr)
 	if !IsSocket(addr) {
-		to := d.pinned(addr)
-		if at, _ := netip.ParseAddrPort(to); !at.Addr().IsLoopback() { // a name may be of another machine
-			dialer.KeepAliveConfig = keepAlive
-		}
-		return dialer.DialContext(ctx, "tcp", to) //nolint:wrapcheck // the error names the address
+		return dialer.DialContext(ctx, "tcp", d.pinned(addr)) //nolint:wrapcheck // the error names the address
 	}
 	for {
 		nc, err := dialer.DialContext(ctx, "unix", addr)

@@ -85,7 +85,7 @@ func (b *Body) take(p []byte) (piece []byte, used int, err error) {
 		return p[:n], n, nil
 	case Chunked:
 		piece, used, err = b.chunks.step(p)
-		for err == nil && used < len(p) && b.chunks.state != chunkDone { // it has added a CR to a copy
+		for err == nil && used < len(p) && b.chunks.state != chunkDone { // step has returned early
 			more, n, failed := b.chunks.step(p[used:])
 			piece, used, err = append(piece, more...), used+n, failed
 		}

@@ -38,8 +38,11 @@ type chunkReader struct {
 	acceptsUntidy, wasUntidy bool // see untidy.go
 }
 
+// maxDigits is the most that a chunk size may have.
+const maxDigits = 15
+
 // step reads the part of p that belongs to the body, and returns what is forwarded. That is
-// part of p, unless it has trailer fields.
+// part of p, unless it has trailer fields. At a line feed without its CR, it returns early with a copy that has one.
 func (c *chunkReader) step(p []byte) (out []byte, used int, err error) {
 	o, i := 0, 0
 	for i < len(p) && c.state != chunkDone {
@@ -55,7 +58,7 @@ func (c *chunkReader) step(p []byte) (out []byte, used int, err error) {
 		switch c.state {
 		case sizeStart, sizeDigits:
 			if v, ok := hex(b); ok {
-				if c.digits++; c.digits > 15 {
+				if c.digits++; c.digits > maxDigits {
 					return p[:o], i, ErrChunk
 				}
 				c.left, c.state = c.left<<4|uint64(v), sizeDigits

@@ -24,18 +24,18 @@ func (p *Response) ParseUntidy(head, method []byte) error {
 	case errors.Is(err, ErrStatusLine):
 		return err
 	case errors.Is(err, ErrCodingUnknown):
-		return fmt.Errorf(`header "Transfer-Encoding": %w`, err)
+		return fmt.Errorf(`header "Transfer-Encoding": %w, or that twice`, err)
 	}
 	return fmt.Errorf("%s: %w", p.nameInvalidLine(head), err)
 }
 
-// nameInvalidLine names the line after the last valid one. A line without a name may be the rest of a cookie, so
-// nothing of it is quoted.
+// nameInvalidLine names the line after the last valid one. A line that does not begin with words and a colon may be
+// the rest of a cookie, so nothing of it is quoted.
 func (p *Response) nameInvalidLine(head []byte) string {
 	valid := p.Fields.Fields
 	line := bytes.Split(head, []byte("\n"))[1+len(valid)]
 	switch name, _, hasColon := bytes.Cut(line, []byte(":")); {
-	case hasColon && !isSpace(line[0]):
+	case hasColon && !isSpace(line[0]) && all(bytes.Join(bytes.Fields(name), nil), token):
 		return fmt.Sprintf("header %.64q", name)
 	case len(valid) > 0:
 		return fmt.Sprintf("the line after header %.64q", valid[len(valid)-1].Name)
@@ -43,7 +43,10 @@ func (p *Response) nameInvalidLine(head []byte) string {
 	return "the line after the status"
 }
 
-var untidyStatusLine = regexp.MustCompile(`^HTTP/\d\.\d[ \t]+(\d{3})(?:[ \t]+|$)`)
+var (
+	untidyStatusLine = regexp.MustCompile(`^HTTP/\d\.\d[ \t]+(\d{3})(?:[ \t]+|$)`)
+	lengths          = regexp.MustCompile(`^\s*\d+(\s*,\s*\d+)*\s*$`)
+)
 
 // tidyHead returns a copy of a response's head without the faults that are accepted.
 func tidyHead(head []byte) (clean []byte) {
@@ -53,7 +56,7 @@ func tidyHead(head []byte) (clean []byte) {
 		switch k := known(name); {
 		case clean == nil: // HTTP/1.0 has no chunks, but some servers send them all the same
 			clean = append(untidyStatusLine.ReplaceAll(line, []byte("HTTP/1.1 $1 ")), "\r\n"...)
-		case k == TransferEncoding, k == ContentLength && len(Trim(list)) > 0:
+		case k == TransferEncoding && !bytes.HasPrefix(Trim(list), []byte(",")), k == ContentLength && lengths.Match(list):
 			EachToken(list, func(one []byte) bool {
 				for k == ContentLength && len(one) > 1 && one[0] == '0' {
 					one = one[1:]
@@ -96,7 +99,7 @@ func (c *chunkReader) skipPadding(b byte) bool {
 		return false
 	case c.state == sizeDigits && b == '0' && c.left == 0 && c.digits >= tidyDigits:
 	case c.state == sizeDigits && isSpace(b):
-		c.state = extension
+		c.digits = maxDigits // so that no further one is accepted
 	case c.state == extension && classes[b]&value == 0 && b != '\r' && b != '\n':
 	default:
 		return false

@@ -71,7 +71,8 @@ func (g *Service) eject(i *Instance, o *route.Outlier, now time.Time) time.Durat
 			left++
 		}
 	}
-	if i.isEjected(now) || left == 0 || out+1 > max(1, healthy*o.MaxPercent/100) {
+	areTooMany := out+1 > max(1, healthy*o.MaxPercent/100) && !i.review.isSilent.Load() // a silent one would relieve nobody
+	if i.isEjected(now) || left == 0 || areTooMany {
 		return 0
 	}
 	if now.UnixNano()-i.ejectedUntil.Load() > int64(o.MaxEject) {

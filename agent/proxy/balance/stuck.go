@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"math"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
@@ -18,10 +17,8 @@ const (
 	waitingPerAnswer, answerSeconds = 3, 3
 	// stuckSeconds is how long that has to last. Meanwhile the other proxies can say what speaks for the instance.
 	stuckSeconds = 5
-	// excuseTime is how long another proxy's word counts that a page waits at several instances.
-	excuseTime = 30 * time.Second
-	// returnSeconds is how long evidence is ignored after a return, since other proxies may still report the old one.
-	returnSeconds = 5
+	// returnPause is how long evidence is ignored after a return, since other proxies may still report the old one.
+	returnPause = 5 * time.Second
 	// probePause is the least time between a probe that was answered and the next one.
 	probePause = 5 * time.Second
 	// stayOut is by how much each review prolongs the ejection of a silent instance.
@@ -33,7 +30,7 @@ type Delays struct {
 	Waiting  uint64 // clients
 	Clients  uint64 // has a bit for each, so that a client at many proxies does not pass for several
 	Answered uint64 // requests, lately and within LongWait
-	Excused  uint64 // has a bit for each of its pages that waits at a sibling too, and is prompt at none
+	Excused  uint64 // has a bit for each of its pages that is slow everywhere
 	IsStuck  bool   // is the proxy's verdict
 }
 
@@ -50,7 +47,7 @@ func (d Delays) areTooMany() bool {
 // review is the state of an instance between two calls of Review, which alone uses the plain fields.
 type review struct {
 	answers  [answerSeconds]uint64 // their total in each of the last seconds, the oldest first
-	seconds  int                   // for which it has had too many delays; negative after a return
+	seconds  int                   // for which it has had too many delays
 	returned time.Time
 	isOut    bool // it is ejected for being stuck
 	probedAt time.Time
@@ -78,9 +75,11 @@ type Reviewer interface {
 	OnStuck(*Instance, time.Duration)
 }
 
-// Probed takes the result of Reviewer.Probe.
-func (b *Backend) Probed(isSilent bool) {
-	b.review.isSilent.Store(isSilent)
+// Probed takes the result of Reviewer.Probe. If that is not known, the last one stands.
+func (b *Backend) Probed(isSilent, isKnown bool) {
+	if isKnown {
+		b.review.isSilent.Store(isSilent)
+	}
 	b.review.isProbing.Store(false)
 }
 
@@ -97,7 +96,7 @@ func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
 	for n, i := range all {
 		waiting[n] = i.waits.recent(i.review.returned, now)
 		for _, w := range waiting[n] {
-			if w.isLong(now) {
+			if o != nil && w.isLong(now) {
 				awaited.add(w, i.Backend)
 			}
 		}
@@ -108,7 +107,8 @@ func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
 		for _, d := range by.OthersDelays(i) {
 			others = others.plus(d)
 		}
-		d := i.weigh(waiting[n], awaited, others.Excused, now)
+		awaited.excuse(waiting[n], others.Excused, now)
+		d := i.weigh(waiting[n], awaited, now)
 		if o != nil {
 			i.judge(d.plus(others), o, by, now)
 			i.probeIfDue(waiting[n], d, all, by, now)
@@ -119,9 +119,8 @@ func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
 		if d.IsStuck = i.review.isOut || i.review.seconds >= stuckSeconds; d != i.Delays() {
 			i.review.delays.Store(&d)
 		}
-		hasFailed := i.review.isOut || !i.IsUsable() && !i.Maintenance
-		if hasFailed && slices.ContainsFunc(all, func(to *Instance) bool { return to.replaces(i, now) }) {
-			i.waits.moveAll()
+		if hasFailed := i.review.isOut || !i.IsUsable() && !i.Maintenance; hasFailed && !slices.ContainsFunc(all, (*Instance).isSilentButIn) {
+			i.waits.moveAll(slices.DeleteFunc(slices.Clone(all), func(to *Instance) bool { return !to.replaces(i, now) }))
 		}
 	}
 }
@@ -131,32 +130,43 @@ func (i *Instance) replaces(other *Instance, now time.Time) bool {
 	return i.Backend != other.Backend && i.TakesNewClients() && !i.LastResort && !i.isAvoided(now)
 }
 
+// isSilentButIn reports whether a moved request could end up at an instance that is about to be ejected.
+func (i *Instance) isSilentButIn() bool {
+	return i.review.isSilent.Load() && !i.review.isOut && i.IsUsable()
+}
+
 // weigh returns this proxy's evidence. A client counts if a sibling has answered one request for the same page
 // promptly. An unanswered probe counts like several clients, and lets all others count.
-func (i *Instance) weigh(waiting []*Wait, awaited pages, excused uint64, now time.Time) Delays {
+func (i *Instance) weigh(waiting []*Wait, awaited pages, now time.Time) Delays {
 	d, isSilent := Delays{Answered: i.countAnswers()}, i.review.isSilent.Load()
 	if isSilent {
 		d.Waiting, d.Clients = severalClients, 1<<severalClients-1
 	}
-	counted, matched := map[uint64]bool{}, map[*page]float64{}
+	counted, clientsOf := map[uint64]bool{}, map[*page]int{}
 	for _, w := range waiting {
-		p, isProven := awaited[w.Page], false
+		p, isPromptElsewhere := awaited[w.Page], false
 		if p != nil && w.isLong(now) {
-			if excused&bitOf(w.Page) != 0 {
-				p.excusedAt = now
-			}
-			if len(p.waitsAt) > 1 && math.Round(p.before) == 0 && p.isKnown {
+			if p.isSlowEverywhere() {
 				d.Excused |= bitOf(w.Page)
 			}
-			isProven = matched[p] < math.Round(p.before) && now.Sub(p.excusedAt) > excuseTime
+			isPromptElsewhere = clientsOf[p] < p.promptResponses(now)
 		}
-		if !counted[w.Client] && (isProven || isSilent) {
+		if !counted[w.Client] && (isPromptElsewhere || isSilent) {
 			counted[w.Client] = true
-			matched[p]++
+			clientsOf[p]++
 			d.Waiting, d.Clients = d.Waiting+1, d.Clients|bitOf(w.Client)
 		}
 	}
 	return d
+}
+
+// excuse notes the pages of some requests that other proxies find slow everywhere.
+func (all pages) excuse(waiting []*Wait, excused uint64, now time.Time) {
+	for _, w := range waiting {
+		if p := all[w.Page]; p != nil && w.isLong(now) && excused&bitOf(w.Page) != 0 {
+			p.excusedAt = now
+		}
+	}
 }
 
 // countAnswers returns how many requests were answered within LongWait in the last answerSeconds.
@@ -177,14 +187,13 @@ func (i *Instance) countAnswers() uint64 {
 func (i *Instance) judge(d Delays, o *route.Outlier, by Reviewer, now time.Time) {
 	switch r := &i.review; {
 	case r.isOut && (r.isSilent.Load() || r.isProbing.Load()):
+		r.probedAt = now // probePause then outlasts stayOut
 		if until := now.Add(stayOut); !i.isEjected(until) {
 			i.keepOut(until)
 		}
 	case r.isOut && !i.isEjected(now):
-		r.isOut, r.seconds, r.returned = false, -returnSeconds, now
-	case r.isOut:
-	case r.seconds < 0:
-		r.seconds++
+		r.isOut, r.seconds, r.returned = false, 0, now
+	case r.isOut, now.Sub(r.returned) <= returnPause:
 	case !d.areTooMany() || !i.IsUsable():
 		r.seconds = 0
 	default:
@@ -207,9 +216,13 @@ func (i *Instance) probeIfDue(waiting []*Wait, d Delays, all []*Instance, by Rev
 	case r.isProbing.Load():
 		return
 	case r.isSilent.Load(): // until it answers
-	case r.isOut && r.probedAt.IsZero():
+	case now.Sub(r.probedAt) < probePause:
+		return
+	case r.isOut, r.seconds >= stuckSeconds:
 		sibling = i.bestSibling(all, now)
-	case r.isOut, !i.IsUsable(), now.Sub(r.probedAt) < probePause, uint64(len(waiting))+severalClients < waitingPerAnswer*d.Answered:
+	case !i.IsUsable(): // it gets no requests anyway
+		return
+	case uint64(len(waiting))+severalClients < waitingPerAnswer*d.Answered: // its answers would outweigh its silence
 		return
 	case !slices.ContainsFunc(waiting, func(w *Wait) bool { return w.Since.After(r.probedAt) }): // a long poll costs one at most
 		return

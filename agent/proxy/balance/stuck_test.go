@@ -27,6 +27,8 @@ type model struct {
 	// takes returns how long an instance takes for a page.
 	takes func(instance int, page uint64) time.Duration
 
+	areAgentsCutOff bool
+
 	ejections []time.Duration // their lengths, at the first proxy
 	probes    int
 }
@@ -126,7 +128,7 @@ func (p *modelProxy) Probe(i, sibling *Instance) {
 	p.probes++
 	took := p.takes(slices.Index(p.service.members, i), home)
 	compares := sibling == nil || p.takes(slices.Index(p.service.members, sibling), home) < time.Second
-	p.after(min(took, 3*time.Second), func() { i.Probed(compares && took > 3*time.Second) })
+	p.after(min(took, 3*time.Second), func() { i.Probed(took > 3*time.Second, !p.areAgentsCutOff && (compares || took < time.Second)) })
 }
 
 func (p *modelProxy) OnStuck(_ *Instance, length time.Duration) {
@@ -249,6 +251,11 @@ func TestStuck_healthyInstancesKeepTheirUsers(t *testing.T) {
 			}
 		},
 		"a few reports": func(m *model) { m.add(5, reporter); m.addEverywhere(2, reader) },
+		"two reports, which are prompt for others": func(m *model) {
+			m.takes = sickAt(20*time.Second, article)
+			m.add(2, reader)
+			m.add(10, visitor{instance: 1, page: article, pause: time.Second, patience: never})
+		},
 		"all become slow": func(m *model) {
 			m.addEverywhere(10, reader)
 			m.pass(10 * time.Second)
@@ -291,13 +298,28 @@ func TestStuck_frozenInstanceReturnsOnlyAfterItsThaw(t *testing.T) {
 		if !m.run(15*time.Second, m.isOut) || m.run(3*time.Minute, func() bool { return !m.isOut() }) {
 			t.Errorf("it gets requests after %v", m.now.Sub(m.began))
 		}
-		m.takes = healthy
+		if m.areAgentsCutOff = true; m.run(time.Minute, func() bool { return !m.isOut() }) {
+			t.Error("it gets requests while it cannot be probed")
+		}
+		m.takes, m.areAgentsCutOff = healthy, false
 		i := m.proxies[0].service.members[0]
 		if m.run(10*time.Second, func() bool { return !i.isEjected(m.now) }); i.isEjected(m.now) || i.share(m.now) > 0.1 {
 			t.Errorf("after the thaw its share is %v", i.share(m.now))
 		}
 		if m.pass(10 * time.Second); m.run(time.Minute, m.isAnyOut) || i.share(m.now) != 1 || i.Delays().IsStuck || len(m.ejections) != 1 {
 			t.Errorf("share %v, %+v, ejections %v", i.share(m.now), i.Delays(), m.ejections)
+		}
+	})
+}
+
+func TestStuck_mostInstancesMayBeFrozen(t *testing.T) {
+	t.Parallel()
+	eachModel(t, func(m *model) {
+		m.addEverywhere(4, reader)
+		m.pass(10 * time.Second)
+		m.takes = func(at int, _ uint64) time.Duration { return []time.Duration{never, never, step}[at] }
+		if !m.run(20*time.Second, func() bool { return m.isOut() && m.ejectedAt(1) == len(m.proxies) }) || m.ejectedAt(2) > 0 {
+			t.Errorf("the instances are ejected at %d, %d and %d proxies", m.ejectedAt(0), m.ejectedAt(1), m.ejectedAt(2))
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,9 @@ const (
 	maxEnded, maxPages = 1024, 1024
 	// promptDecay is the part of the prompt responses that still counts a second later.
 	promptDecay = 0.9
+	// excuseTime is how long another proxy's word counts that a page is slow everywhere, unless this one has seen
+	// plentyPrompt prompt responses.
+	excuseTime, plentyPrompt = 30 * time.Second, 10
 )
 
 // Wait is a request that an instance has not answered within a second.
@@ -23,8 +27,10 @@ type Wait struct {
 	Client uint64 // requests of one client count once
 	Page   uint64 // the same for requests that should take about as long
 	Since  time.Time
-	Counts bool   // its route ejects instances
-	Move   func() // sends it to another instance; nil: it has to stay
+	Counts bool // its route ejects instances
+
+	Move  func()      // sends it to another instance; nil: it has to stay
+	Tried []*Instance // it cannot move there
 
 	ended time.Time
 }
@@ -80,38 +86,56 @@ func (s *waits) recent(after, now time.Time) (all []*Wait) {
 	return slices.DeleteFunc(all, func(w *Wait) bool { return !w.Counts || w.Since.Before(after) })
 }
 
-// moveAll sends the waiting requests elsewhere. It keeps the lock, since Move may not be called after EndWait.
-func (s *waits) moveAll() {
+// moveAll sends the waiting requests to other instances. It keeps the lock, since Move may not be called after EndWait.
+func (s *waits) moveAll(to []*Instance) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for w := range s.running {
-		if w.Move != nil {
+		if w.Move != nil && slices.ContainsFunc(to, w.isNewAt) {
 			w.Move()
 		}
 	}
+}
+
+func (w *Wait) isNewAt(i *Instance) bool {
+	return !slices.ContainsFunc(w.Tried, func(t *Instance) bool { return t.Backend == i.Backend })
 }
 
 // page is a kind of request that some instances leave waiting. That says nothing about them unless others answer it
 // promptly: a report or a long poll waits everywhere.
 type page struct {
 	waitsAt map[*Backend]bool // never changes
-	prompt  atomic.Int64      // responses of other instances in this second
-	before  float64           // and in those before
+	fresh   atomic.Int64      // prompt responses of other instances in this second
+	prompt  float64           // and in those before
 	isKnown bool              // it has been watched for a second, with these instances
 
-	excusedAt time.Time // by another proxy
+	excusedAt time.Time // when another proxy last said that it is slow everywhere
+}
+
+// isSlowEverywhere reports whether the page waits at several instances, and is prompt at none.
+func (p *page) isSlowEverywhere() bool {
+	return p.isKnown && len(p.waitsAt) > 1 && math.Round(p.prompt) == 0
+}
+
+// promptResponses returns how many waiting requests the page can prove to be too slow. A few may be long polls that
+// ended early, so they yield to another proxy's word.
+func (p *page) promptResponses(now time.Time) int {
+	if p.prompt < plentyPrompt && now.Sub(p.excusedAt) <= excuseTime {
+		return 0
+	}
+	return int(math.Round(p.prompt))
 }
 
 type pages map[uint64]*page
 
-// ComparesPages reports whether RecordPrompt has anything to do. As a rule it has not.
+// ComparesPages reports whether RecordPrompt has anything to do, which it has only while a request waits long.
 func (b *Backend) ComparesPages() bool { return b.service.pages.Load() != nil }
 
 // RecordPrompt notes that the instance has answered a request within a second.
 func (b *Backend) RecordPrompt(of uint64) {
 	if all := b.service.pages.Load(); all != nil {
 		if p := (*all)[of]; p != nil && !p.waitsAt[b] {
-			p.prompt.Add(1)
+			p.fresh.Add(1)
 		}
 	}
 }
@@ -136,7 +160,7 @@ func (g *Service) replacePages(next pages) {
 				continue
 			}
 			if p.excusedAt, p.isKnown = was.excusedAt, len(p.waitsAt) <= len(was.waitsAt); p.isKnown {
-				p.before = promptDecay*was.before + float64(was.prompt.Load())
+				p.prompt = promptDecay*was.prompt + float64(was.fresh.Load())
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func (x *Exchange) await(sent time.Time) outcome {
 			if o := x.upload.verdict(); o != answered {
 				return o
 			}
-			if !x.look(time.Now()) {
+			if !x.checkWait(time.Now()) {
 				return failed
 			}
 			if !x.extendWait() {

@@ -10,9 +10,9 @@ import (
 const (
 	// lookEvery is how often a request without a response is looked at, until the instance's machine has all of it.
 	lookEvery = time.Second
-	// lastChance is how long that machine has to acknowledge a request which cannot be retried. After an outage of 3 s,
+	// unretriedPatience is how long that machine has to acknowledge a request which cannot be retried. After an outage of 3 s,
 	// TCP may not retransmit until the seventh second.
-	lastChance = 8 * time.Second
+	unretriedPatience = 8 * time.Second
 )
 
 // wait is the state of a try whose response has not begun within WatchAfter.
@@ -23,7 +23,7 @@ type wait struct {
 	end       func(answered bool)
 }
 
-// nextLook returns the time until the next call of look, up to a limit.
+// nextLook returns the time until the next call of checkWait, up to a limit.
 func (w *wait) nextLook(now time.Time, limit time.Duration) time.Duration {
 	if w.isSettled {
 		return limit
@@ -31,22 +31,26 @@ func (w *wait) nextLook(now time.Time, limit time.Duration) time.Duration {
 	return min(limit, max(lookEvery-now.Sub(w.lookedAt), time.Millisecond))
 }
 
-// look tells the policy of a request that waits, and reports whether its connection still works.
-func (x *Exchange) look(now time.Time) (works bool) {
+// checkWait tells the policy of a request that waits, and reports whether its connection still works.
+func (x *Exchange) checkWait(now time.Time) (works bool) {
 	w := &x.wait
 	if w.isSettled || now.Sub(w.lookedAt) < lookEvery {
 		return true
 	}
 	w.lookedAt = now
-	delivery := endpoint.DeliveryOf(x.socket())
+	delivery, silence := endpoint.DeliveryOf(x.socket())
 	if delivery != endpoint.Unacknowledged {
 		w.heardAt = now
-	} else if silence := now.Sub(w.heardAt); silence >= x.Route.Timeouts.Connect && (x.c.Recall.Try() || silence >= lastChance) {
-		x.dropDead()
-		return false
+	}
+	if silence = min(silence, now.Sub(w.heardAt)); silence >= x.Route.Timeouts.Connect {
+		if isRetried := x.c.Recall.Try(); isRetried || silence >= unretriedPatience {
+			x.dropDead()
+			return false
+		}
 	}
 	if since, ok := x.waitsSince(); ok && w.end == nil && now.Sub(since) >= lookEvery {
 		w.end = x.policy.Waits(since, x.mover())
+		endpoint.Watch(x.socket())
 	}
 	w.isSettled = w.end != nil && delivery == endpoint.Delivered
 	return true
@@ -99,5 +103,6 @@ func (x *Exchange) mover() func() {
 func (x *Exchange) endWait() {
 	if x.wait.end != nil {
 		x.wait.end(x.responded)
+		endpoint.Unwatch(x.socket())
 	}
 }

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"context"
+	"crypto/sha256"
 	"net"
 	"net/netip"
 	"strings"
@@ -24,7 +25,7 @@ const (
 	FastCGI = "fastcgi" // see package fastcgi
 )
 
-// Key identifies an instance for its connections. With another address or protocol it is
+// Key identifies an instance for its connections. With another address, protocol or TLS settings it is
 // another instance, since the old connections cannot be used.
 type Key struct {
 	Service   string
@@ -35,6 +36,8 @@ type Key struct {
 	Tunnel    bool       // its member forwards connections to it
 	Protocol  string     // see HTTP1
 	SendProxy string     // version of the PROXY protocol header that it gets: "v1", "v2" or none
+
+	TLS [sha256.Size]byte // see TLS.Fingerprint
 }
 
 // Plain reports whether event loops can carry the instance's connections.

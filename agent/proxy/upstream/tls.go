@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -16,6 +17,7 @@ type TLS struct {
 	SkipVerify  bool             // accept any certificate
 	Certificate *tls.Certificate // of the client; nil: it has none
 	Sessions    tls.ClientSessionCache
+	Fingerprint [sha256.Size]byte // changes with the settings
 }
 
 // Config returns the configuration for a connection to an instance, for requests and health checks alike.

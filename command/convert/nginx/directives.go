@@ -60,7 +60,7 @@ var table = []row{
 	{lost, "proxy_cookie_domain proxy_cookie_path proxy_cookie_flags", "the application's cookies stay as they are; headers.cookies can add attributes", "off"},
 	{lost, "proxy_method proxy_set_body", "the application gets the client's method and body", ""},
 	{lost, "proxy_pass_request_body proxy_pass_request_headers fastcgi_pass_request_body fastcgi_pass_request_headers", "the application gets the client's headers and body", "on"},
-	{lost, "proxy_ssl_certificate proxy_ssl_certificate_key", "the application gets no client certificate", ""},
+	{lost, "proxy_ssl_certificate proxy_ssl_certificate_key", "set cert_file and key_file in an instance_tls block of proxy, with the name of the service", ""},
 	{lost, "proxy_ssl_name proxy_ssl_trusted_certificate", "set server_name and ca_file in an instance_tls block of proxy, with the name of the service", ""},
 	{lost, "more_set_headers more_clear_headers more_set_input_headers add_trailer", "the header is not changed; see the block headers", ""},
 	{lost, "auth_request_set", "the variable has no value; forward_auth.headers passes headers on to the application", ""},

@@ -19,15 +19,13 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// dropPackets has a socket drop all that it receives, without an acknowledgement.
+// dropPackets has a socket drop all that it receives, without an acknowledgement: no packet has the TTL that it
+// asks for. A packet filter would need root.
 func dropPackets(t *testing.T, nc net.Conn) {
 	t.Helper()
 	raw, err := nc.(*net.TCPConn).SyscallConn()
 	if err == nil {
-		_ = raw.Control(func(fd uintptr) {
-			drop := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
-			err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &drop})
-		})
+		_ = raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255) })
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package check_test
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -251,5 +252,28 @@ func TestRunner_bodyLimit(t *testing.T) {
 		if n := <-sent; n > 64<<20 { // includes the kernel's buffers for a client that does not read
 			t.Errorf("%d bytes were taken", n)
 		}
+	}
+}
+
+// pausedGateway takes as long for its first result as if the agent had been paused.
+type pausedGateway struct {
+	check.Gateway
+	calls atomic.Int32
+}
+
+func (g *pausedGateway) Problem() error {
+	if g.calls.Add(1) > 1 {
+		return nil
+	}
+	<-time.After(2100 * time.Millisecond)
+	return context.DeadlineExceeded
+}
+
+func TestTry_aPauseOfTheAgentIsNoFailure(t *testing.T) {
+	t.Parallel()
+	app := startRaw(t)
+	at := check.Target{Addr: app.addr, Gateway: &pausedGateway{}}
+	if err := check.Try(t.Context(), at, api.ServiceCheck{TCP: app.addr, Timeout: api.Duration(time.Second)}); err != nil {
+		t.Error(err)
 	}
 }

@@ -30,6 +30,11 @@ type Summary struct {
 
 	// Warnings names what else is wrong, and the evictions and rejected Redis commands of the last hour.
 	Warnings []string `json:"Warnings,omitempty"`
+	// WarningsSince has the time at which this agent first saw each of them.
+	WarningsSince []time.Time `json:"WarningsSince,omitempty"`
+
+	// Sessions is their number in the cluster, and nil while a member's part is not known.
+	Sessions *int `json:"Sessions,omitempty"`
 }
 
 // TimelineEvent is something that has happened in the cluster, in words.

@@ -119,7 +119,8 @@ func (s Sessions) Put(ctx context.Context, id string, attributes map[string]any,
 	return s.mutate(ctx, http.MethodPut, path("/v1/sessions", id), attributesBody{orEmpty(attributes)}, opts)
 }
 
-// Explain returns where a session is, and why its last request went where it went.
+// Explain returns where a session is, and why its last request went where it went. id may also be a Cookie
+// header, a Redis key or a user's name.
 func (s Sessions) Explain(ctx context.Context, id string) (*SessionExplanation, error) {
 	return fetch[SessionExplanation](ctx, s.c, call{method: http.MethodGet, path: path("/v1/sessions", id, "explain")})
 }

@@ -358,6 +358,9 @@ type SessionExplanation struct {
 	Copies  []SessionCopy   `json:"Copies"`
 	Last    *SessionRequest `json:"Last"`  // nil: no agent remembers one
 	Moves   []SessionMove   `json:"Moves"` // since this agent started, the newest last
+
+	// Others has the ids of further sessions that a search has found, such as those of the same user.
+	Others []string `json:"Others,omitempty"`
 }
 
 // SessionCopy is what one member holds of a session.

@@ -150,6 +150,7 @@ type MemberRecord struct {
 	Warnings []MemberWarning
 	Outcomes []outcomes.Row
 	Delays   []outcomes.DelayRow
+	Slots    int // in which Sessions were counted; -1: an agent of an earlier release does not say
 }
 
 // MemberWarning is something that has cost clients data lately, and how often. With a count of 0, it is about to.
@@ -177,7 +178,7 @@ const maxMissing = 50
 // Equal reports whether both records say the same.
 func (m MemberRecord) Equal(o MemberRecord) bool {
 	return m.Load == o.Load && m.Sessions == o.Sessions && m.Role == o.Role && slices.Equal(m.Missing, o.Missing) && slices.Equal(m.Warnings, o.Warnings) &&
-		slices.Equal(m.Outcomes, o.Outcomes) && slices.Equal(m.Delays, o.Delays)
+		slices.Equal(m.Outcomes, o.Outcomes) && slices.Equal(m.Delays, o.Delays) && m.Slots == o.Slots
 }
 
 // Encode returns the record, for the key MemberKey.
@@ -194,28 +195,28 @@ func (m MemberRecord) Encode() []byte {
 		b = binary.AppendUvarint(b, uint64(max(c.Sessions, 0)))
 		b = binary.AppendUvarint(b, uint64(max(c.Since, 0)))
 	}
-	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings)+len(m.Outcomes)+len(m.Delays) > 0 {
-		b = binary.AppendUvarint(b, uint64(len(warnings)))
-		for _, w := range warnings {
-			b = binary.AppendUvarint(codec.AppendBytes(b, w.Text[:min(len(w.Text), maxWarningLen)]), w.Count)
-		}
+	warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]
+	b = binary.AppendUvarint(b, uint64(len(warnings)))
+	for _, w := range warnings {
+		b = binary.AppendUvarint(codec.AppendBytes(b, w.Text[:min(len(w.Text), maxWarningLen)]), w.Count)
 	}
-	if rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]; len(rows)+len(m.Delays) > 0 {
-		b = binary.AppendUvarint(b, uint64(len(rows)))
-		for _, r := range rows {
-			b = codec.AppendBytes(codec.AppendBytes(codec.AppendBytes(b, r.Service), string(r.Member)), r.Instance)
-			b = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(b, r.Requests), r.Failed), r.Rejected)
-		}
+	rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]
+	b = binary.AppendUvarint(b, uint64(len(rows)))
+	for _, r := range rows {
+		b = codec.AppendBytes(codec.AppendBytes(codec.AppendBytes(b, r.Service), string(r.Member)), r.Instance)
+		b = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(b, r.Requests), r.Failed), r.Rejected)
 	}
-	if rows := m.Delays[:min(len(m.Delays), outcomes.MaxDelays)]; len(rows) > 0 {
-		b = binary.AppendUvarint(b, uint64(len(rows)))
-		for _, r := range rows {
-			b = codec.AppendBytes(codec.AppendBytes(b, string(r.Member)), r.Instance)
-			for _, n := range []uint64{r.Waiting, r.Clients, r.Answered, r.Excused} {
-				b = binary.AppendUvarint(b, n)
-			}
-			b = codec.AppendBool(b, r.IsStuck)
+	delays := m.Delays[:min(len(m.Delays), outcomes.MaxDelays)]
+	b = binary.AppendUvarint(b, uint64(len(delays)))
+	for _, r := range delays {
+		b = codec.AppendBytes(codec.AppendBytes(b, string(r.Member)), r.Instance)
+		for _, n := range []uint64{r.Waiting, r.Clients, r.Answered, r.Excused} {
+			b = binary.AppendUvarint(b, n)
 		}
+		b = codec.AppendBool(b, r.IsStuck)
+	}
+	if m.Slots >= 0 {
+		b = binary.AppendUvarint(b, uint64(m.Slots))
 	}
 	return b
 }
@@ -257,6 +258,9 @@ func DecodeMember(b []byte) (MemberRecord, error) {
 				Delays:  outcomes.Delays{Waiting: d.Uvarint(), Clients: d.Uvarint(), Answered: d.Uvarint(), Excused: d.Uvarint(), IsStuck: d.Bool()},
 			})
 		}
+	}
+	if m.Slots = -1; d.Len() > 0 {
+		m.Slots = int(min(d.Uvarint(), math.MaxUint16))
 	}
 	if d.Err() != nil {
 		return MemberRecord{}, ErrMalformed

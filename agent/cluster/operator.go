@@ -62,6 +62,32 @@ func (r Ring) Missing() (out []api.MissingCopies) {
 	return out
 }
 
+// CountSessions implements httpapi.Ring.
+func (r Ring) CountSessions() (sessions int, isComplete bool) {
+	t, records, slots := r.Table(), r.catalog.Snapshot(), 0
+	for _, reporter := range r.Roster.Members() {
+		record, _ := records.Member(reporter.ID)
+		m := t.ByID(reporter.ID)
+		if !reporter.IsPresent() || m == nil || m.State == ring.Down {
+			continue
+		}
+		if record.Slots < 0 {
+			record.Slots = ownedSlots(t, m.Num)
+		}
+		sessions, slots = sessions+record.Sessions, slots+record.Slots
+	}
+	return sessions, slots == ring.Slots
+}
+
+func ownedSlots(t *ring.Table, by member.Number) (n int) {
+	for h := range t.Slots {
+		if t.Slots[h].Owner == by {
+			n++
+		}
+	}
+	return n
+}
+
 // Locate implements httpapi.Ring.
 func (r Ring) Locate(id string) (ring.Slot, error) {
 	p, err := r.Sessions.View().Keys.ParseAny(id)

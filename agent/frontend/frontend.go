@@ -170,6 +170,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.handleFiles()
 	f.handleCounts()
 	f.handleProbes()
+	f.handleKeyNames()
 	return f, nil
 }
 

@@ -69,6 +69,9 @@ func (f *Frontend) Faults() (out []Fault) {
 	}
 	for _, found := range append(slices.DeleteFunc(outcomes.Judge(s.Outcomes()), isStuck), stuck...) {
 		m, _ := f.members.Member(found.Member)
+		if slices.ContainsFunc(s.Instances(found.Service), func(i catalog.Instance) bool { return i.Member == found.Member && i.Orphaned }) {
+			continue // its machine has failed, not the application
+		}
 		fault := Fault{Fault: found, Who: "the site", What: fmt.Sprintf("fails %d %% of its requests", rounded(found.Percent()))}
 		switch {
 		case found.Instance != "":

@@ -3,9 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,40 +11,26 @@ import (
 
 	"github.com/rondel-project/rondel/agent/httpapi/overview"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api"
 )
 
-// pastedID returns the session's id from the value of a cookie: the proxy's is the id, a dot and a
-// tag; that of Express is "s:", the application's own id, a dot and a signature. Any id is returned
-// as it is.
-func pastedID(text string) string {
-	if session.ID(text).IsKey() {
-		return string(session.IDFromText(text))
-	}
-	if plain, err := url.PathUnescape(text); err == nil {
-		text = plain
-	}
-	id, _, _ := strings.Cut(text, ".")
-	if own, ok := strings.CutPrefix(id, "s:"); ok {
-		return "app:" + own
-	}
-	return id
-}
-
 func (s *Server) sessionExplain(r *request) (any, error) {
-	id := pastedID(r.names[0])
-	slot, err := s.o.Ring.Locate(id)
-	if err != nil {
-		return nil, err
-	}
 	if _, err := s.tokenOf(r); err != nil && !r.fromSocket() && !s.explanations.allow(r.RemoteAddr) {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeOverloaded,
 			"too many explanations without a token, each of which asks all members; try again later, or send a token")
 	}
-	out := api.SessionExplanation{ID: session.ID(id).Text(), Slot: int(slot), Last: s.o.Catalog.LastRequest(r.Context(), id), Moves: s.moves.of(slot)}
-	out.Owner, out.Copies = s.o.Sessions.Copies(r.Context(), session.ID(id))
-	out.Copies = list(out.Copies)
+	found, err := s.search(r, r.names[0])
+	if err != nil {
+		return nil, err
+	}
+	first := found[0]
+	out := api.SessionExplanation{
+		ID: first.id.Text(), Slot: int(first.slot), Owner: first.owner, Copies: list(first.copies),
+		Last: s.o.Catalog.LastRequest(r.Context(), string(first.id)), Moves: s.moves.of(first.slot),
+	}
+	for _, other := range found[1:] {
+		out.Others = append(out.Others, other.id.Text())
+	}
 	overview.Explain(&out)
 	return out, nil
 }

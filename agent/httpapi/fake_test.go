@@ -282,6 +282,8 @@ func (f fakeRing) Table() *ring.Table {
 func (f fakeRing) Leader() string               { return f.leader }
 func (f fakeRing) Missing() []api.MissingCopies { return nil }
 
+func (f fakeRing) CountSessions() (int, bool) { return 0, true }
+
 func (f fakeRing) Loss(context.Context, []string) (api.Loss, error) { return api.Loss{}, nil }
 
 func (f fakeRing) LossByLeaving(context.Context, bool) api.Loss { return api.Loss{} }
@@ -384,6 +386,8 @@ func (f fakeServices) TrafficAt(_ context.Context, _, id string) (api.ServiceTra
 func (f fakeCatalog) LastRequest(context.Context, string) *api.SessionRequest {
 	return &api.SessionRequest{Proxy: "m2", Instance: "shop", Member: "m1", Chosen: "owner"}
 }
+
+func (f fakeCatalog) KeyNames(context.Context, []http.Cookie) []string { return nil }
 
 func (f fakeCatalog) Routes(service string) []string { return []string{service + ".example.com/"} }
 

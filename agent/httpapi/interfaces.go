@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -78,6 +79,9 @@ type Ring interface {
 	Leader() string
 	// Missing returns the members whose copies of sessions are missing, sorted by name.
 	Missing() []api.MissingCopies
+	// CountSessions adds up what the members report. It is complete if their reports cover each slot once, which they
+	// do not for a moment after slots have moved.
+	CountSessions() (sessions int, isComplete bool)
 	// Loss returns what the removal of failed members can destroy.
 	Loss(ctx context.Context, nodes []string) (api.Loss, error)
 	// LossByLeaving returns what a leave of this agent can destroy.
@@ -179,7 +183,9 @@ type Catalog interface {
 	Balance(ctx context.Context, service string) (api.ServiceBalance, error)
 	// LastRequest asks all members where the last request of a session went. Nil: no member knows.
 	LastRequest(ctx context.Context, id string) *api.SessionRequest
-	// EvenOut does that, and moves clients from instances with too many to others for some
+	// KeyNames asks all members which Redis keys, or ids of applications, the cookies may stand for. A cookie may lack its name.
+	KeyNames(ctx context.Context, cookies []http.Cookie) []string
+	// EvenOut is Balance, and moves clients from instances with too many to others for some
 	// seconds: those that were idle, or all.
 	EvenOut(ctx context.Context, service string, all bool) (api.ServiceBalance, error)
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	keepAliveEvery = 15 * time.Second
+	keepAliveEvery = time.Second // the page leaves an agent that is silent for a little longer
 	countEvery     = time.Second // how often the numbers of sessions are compared
 	observeEvery   = time.Second
 )
@@ -156,9 +156,10 @@ func (s *Server) recordState() overview.State {
 	s.recording.Lock() // states are recorded in the order in which they were read
 	defer s.recording.Unlock()
 	isCurrent := s.o.Ring.IsCurrent() // first, since the table may become current meanwhile
+	sessions, isCounted := s.o.Ring.CountSessions()
 	state := overview.State{
 		Members: s.members(), Ring: s.ringInfo(), Services: s.services(), Entries: s.o.Config.Entries(""), Warnings: s.o.Process.Warnings(),
-		Verdict: s.o.Process.Verdict(), CatchesUp: !isCurrent,
+		Verdict: s.o.Process.Verdict(), CatchesUp: !isCurrent, Sessions: sessions, IsCounted: isCounted,
 	}
 	s.overview.Observe(time.Now(), state)
 	return state

@@ -30,7 +30,8 @@ func (s *Status) Run(ctx context.Context) error {
 		missing, warned, tokens := missingCopies{log: s.Log}, warnings{}, notices{}
 		for {
 			t.Reset(beat.Next(publishEvery))
-			r := catalog.MemberRecord{Load: sampler.Load(), Sessions: s.Sessions.Figures().Owned, Role: s.Cluster.Role()}
+			figures := s.Sessions.Figures()
+			r := catalog.MemberRecord{Load: sampler.Load(), Sessions: figures.Owned, Slots: figures.Counted, Role: s.Cluster.Role()}
 			r.Missing = missing.update(s.Sessions.MissingCopies(), s.Sessions.View().Table, time.Now())
 			counts := map[string]uint64{}
 			s.Sessions.AddWarnings(counts)

@@ -229,7 +229,7 @@ func (c *Command) write(w io.Writer, v *view, width, height int) error {
 	}
 	events := term.NewTable()
 	for _, e := range slices.Backward(v.Events[max(0, len(v.Events)-last):]) {
-		events.Row(e.Time.Local().Format(time.TimeOnly), e.Text)
+		events.Row(e.Time.Local().Format(time.Stamp), e.Text)
 	}
 	return events.Write(w)
 }

@@ -28,6 +28,11 @@ type State struct {
 	Verdict  verdict.Verdict
 	// CatchesUp means that the table is from before this agent's start.
 	CatchesUp bool
+	// Sessions is their number, if IsCounted.
+	Sessions  int
+	IsCounted bool
+
+	health map[string]string // see knownHealth
 }
 
 // recorded is an event, and the number of the change that made it what it is.
@@ -46,6 +51,7 @@ type Recorder struct {
 	end     time.Time
 	history map[string]api.MemberHistory
 	missing shortage
+	began   beginnings
 }
 
 // Observe takes in the state of now. It is called at least once in each step.
@@ -54,13 +60,18 @@ func (r *Recorder) Observe(now time.Time, s State) {
 	defer r.mu.Unlock()
 	now = now.UTC().Truncate(time.Millisecond)
 	s.Members = withFailures(s)
-	if r.last != nil {
-		for _, e := range eventsBetween(r.last, &s) {
-			r.add(now, e)
-		}
+	last := r.last
+	if last == nil { // only unhealthy instances are news
+		first := s
+		last = &first
+	}
+	s.health = knownHealth(last, &s)
+	for _, e := range eventsBetween(last, &s) {
+		r.add(now, e)
 	}
 	r.missing.update(now, s.Ring.Missing)
-	r.summary = summarize(&s, r.missing.left(now), r.summary, now)
+	r.began = r.began.update(&s, now)
+	r.summary = summarize(&s, r.missing.left(now), r.began)
 	if now.Sub(r.end) >= step-step/10 {
 		r.sample(now, &s)
 	}

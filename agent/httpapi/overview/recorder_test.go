@@ -14,7 +14,7 @@ import (
 
 // cluster returns the state of a healthy cluster with 5,000 sessions on each member.
 func cluster(members ...string) *State {
-	s := &State{Ring: api.RingInfo{Leader: members[0]}, Services: []api.CatalogService{{Name: "shop"}}}
+	s := &State{Ring: api.RingInfo{Leader: members[0]}, Services: []api.CatalogService{{Name: "shop"}}, Sessions: 5000 * len(members), IsCounted: true}
 	for _, name := range members {
 		s.Members = append(s.Members, api.Member{Name: name, Status: "alive", Sessions: 5000, Load: api.Load{RequestRate: 412.3, CPU: 0.2}})
 		s.Ring.Members = append(s.Ring.Members, api.RingMember{Name: name, State: "up", Owned: 300, Sessions: 5000})
@@ -51,24 +51,22 @@ func TestRecorder_listsEvents(t *testing.T) {
 	}{
 		"a member fails": {
 			func(s *State) { // the ring knows first
-				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true}}
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true, Failed: []string{"web3"}}}
 				s.Ring.Missing = []api.MissingCopies{{Member: "web3", Sessions: 1212}}
 				s.Ring.Members[2].Owned, s.Ring.Members[0].Owned, s.Ring.Members[1].Owned = 0, 450, 450
 				s.Ring.Members[2].State, s.Ring.Members[2].Slots, s.Ring.Members[2].ServedBy = "down", 300, map[string]int{"web1": 150, "web2": 150}
 			},
-			"warning: web3 stopped responding. Other machines serve its users. 1,212 sessions still lack a copy.",
+			"warning: web3 stopped responding. Other machines serve its users. 1,212 sessions still lack a copy. Start it again.",
 			"critical web3 stopped responding, passing web1 and web2 took over sessions of web3, warning Sessions lack their copy at web3",
 			"map[web1:+ half of web3 web2:+ half of web3 web3:does not respond]",
 		},
 		"a member fails before there are sessions": {
 			func(s *State) {
-				for i := range s.Members {
-					s.Members[i].Sessions = 0
-				}
+				s.Sessions, s.Ring.Members[2].Owned = 0, 0
 				s.member("web3").Status = "failed"
-				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true}}
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true, Failed: []string{"web3"}}}
 			},
-			"warning: web3 stopped responding. Other machines serve its users. There are no sessions.",
+			"warning: web3 stopped responding. Other machines serve its users. There are no sessions. Start it again.",
 			"critical web3 stopped responding",
 			"",
 		},
@@ -76,7 +74,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 			func(s *State) {
 				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true, Failed: []string{"web3"}}}
 			},
-			"warning: web3 stopped responding. Other machines serve its users. All 10,000 sessions have all their copies.",
+			"warning: web3 stopped responding. Other machines serve its users. Start it again.",
 			"critical web3 stopped responding",
 			"map[web3:does not respond]",
 		},
@@ -85,7 +83,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 				in := &s.Services[0].Instances[2]
 				in.Orphaned, in.Health, in.Reason = true, "critical", "its member web3 has failed"
 			},
-			"warning: shop on web3 is not healthy. Its member web3 has failed. Other instances serve its users.",
+			"warning: web3 stopped responding. Other machines serve its users. Start it again.",
 			"critical web3 stopped responding",
 			"map[web3:does not respond]",
 		},
@@ -112,7 +110,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 			func(s *State) {
 				s.Services[0].Instances[1].Health, s.Services[0].Instances[1].Reason = "critical", "connection refused"
 			},
-			"warning: shop on web2 is not healthy. Connection refused. Other instances serve its users.",
+			"warning: shop on web2 is not healthy. Connection refused. Other instances serve its users. See its log on that machine.",
 			"critical shop on web2 is not healthy: connection refused",
 			"",
 		},
@@ -138,8 +136,20 @@ func TestRecorder_listsEvents(t *testing.T) {
 		},
 		"members come and go": {
 			func(s *State) { s.Members = append(s.Members[1:], api.Member{Name: "web4", Status: "alive"}) },
-			"passing: All 10,000 sessions have all their copies. 3 machines, 825 requests per second.",
+			"passing: All 15,000 sessions have all their copies. 3 machines, 825 requests per second.",
 			"passing web4 has joined, passing web1 has left the cluster",
+			"",
+		},
+		"a member's part is not counted": {
+			func(s *State) { s.Sessions, s.IsCounted = 0, false },
+			"passing: All is well. 3 machines, 1,237 requests per second.", "", "",
+		},
+		"one of two instances on a machine fails": {
+			func(s *State) {
+				s.Services[0].Instances = append(s.Services[0].Instances, api.CatalogInstance{ID: "shop:81", Name: "shop", Member: "web1", Health: "critical"})
+			},
+			"warning: shop:81 on web1 is not healthy. Other instances serve its users. See its log on that machine.",
+			"passing shop:81 on web1 is registered, critical shop:81 on web1 is not healthy",
 			"",
 		},
 		"configuration": {
@@ -185,6 +195,26 @@ func TestRecorder_listsEvents(t *testing.T) {
 				t.Errorf("afterwards: %+v", o.Summary)
 			}
 		})
+	}
+}
+
+func TestRecorder_eachFailureKeepsItsTimeAndAdvice(t *testing.T) {
+	t.Parallel()
+	var r Recorder
+	began, s := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC), cluster("web1", "web2", "web3")
+	s.Services[0].Instances[0].Health = "critical" // before this agent has started
+	r.Observe(began, *s)
+	both := s.clone(t)
+	both.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Advice: "run `rondel force-leave web3`", Failed: []string{"web3"}}}
+	r.Observe(began.Add(time.Minute), *both)
+	got := r.Overview().Summary
+	want := []string{"web3 stopped responding: run `rondel force-leave web3`.", "shop on web1 is not healthy. See its log on that machine."}
+	if !slices.Equal(got.Warnings, want) || !slices.Equal(got.WarningsSince, []time.Time{began.Add(time.Minute), began}) || got.Sessions != nil {
+		t.Errorf("%+v", got)
+	}
+	r.Observe(began.Add(time.Hour), *s)
+	if o := r.Overview(); !o.Summary.Since.Equal(began) || o.Events[0].Text != "shop on web1 is not healthy" {
+		t.Errorf("%+v, %+v", o.Summary, o.Events)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -28,7 +27,7 @@ type event struct {
 
 // eventsBetween returns what has changed between two states.
 func eventsBetween(old, now *State) (out []event) {
-	out = slices.Concat(virtualIPEvents(old, now), serviceEvents(old, now), errorEvents(old, now))
+	out = slices.Concat(virtualIPEvents(old, now), serviceEvents(old, now), healthEvents(old, now), errorEvents(old, now))
 	if old.CatchesUp { // what the next table changes may have happened long ago
 		return out
 	}
@@ -129,47 +128,31 @@ func ringEvents(old, now *api.RingInfo) (out []event) {
 	return out
 }
 
-// serviceEvents leaves out what follows from the failure of a member.
+// serviceEvents says what operators have done to instances.
 func serviceEvents(old, now *State) (out []event) {
-	failed := map[string]bool{}
-	for _, m := range slices.Concat(old.Members, now.Members) {
-		failed[m.Name] = failed[m.Name] || m.Status != "alive"
+	before := map[string]instance{}
+	for _, in := range old.instances() {
+		before[in.key()] = in
 	}
-	before := map[string]api.CatalogInstance{}
-	for _, s := range old.Services {
-		for _, in := range s.Instances {
-			before[in.Member+" "+in.ID] = in
-		}
+	say := func(in instance, what string) {
+		out = append(out, event{kind: "service", level: passing, text: in.title + " " + what})
 	}
-	say := func(level string, in api.CatalogInstance, what string) {
-		out = append(out, event{kind: "service", level: level, text: fmt.Sprintf("%s on %s %s", in.Name, in.Member, what)})
-	}
-	for _, s := range now.Services {
-		for _, in := range s.Instances {
-			key := in.Member + " " + in.ID
-			was, known := before[key]
-			delete(before, key)
-			switch {
-			case !known:
-				say(passing, in, "is registered")
-			case placeOf(in) != placeOf(was):
-				say(passing, in, "was switched from "+placeOf(was)+" to "+placeOf(in))
-			case in.Maintenance != was.Maintenance:
-				say(passing, in, either(in.Maintenance, "is in maintenance", "is in service again"))
-			case in.Drain != was.Drain:
-				say(passing, in, either(in.Drain, "gets no new users", "gets new users again"))
-			case in.Health == was.Health, failed[in.Member]:
-			case in.Health == passing:
-				say(passing, in, "is healthy")
-			case in.Health == critical:
-				say(critical, in, "is not healthy"+because(in.Reason))
-			default:
-				say(warning, in, "reports a warning"+because(in.Reason))
-			}
+	for _, in := range now.instances() {
+		was, known := before[in.key()]
+		delete(before, in.key())
+		switch from, to := placeOf(was.CatalogInstance), placeOf(in.CatalogInstance); {
+		case !known:
+			say(in, "is registered")
+		case from != to:
+			say(in, "was switched from "+from+" to "+to)
+		case in.Maintenance != was.Maintenance:
+			say(in, either(in.Maintenance, "is in maintenance", "is in service again"))
+		case in.Drain != was.Drain:
+			say(in, either(in.Drain, "gets no new users", "gets new users again"))
 		}
 	}
 	for _, in := range before {
-		say(passing, in, "is no longer registered")
+		say(in, "is no longer registered")
 	}
 	slices.SortStableFunc(out, func(a, b event) int { return cmp.Compare(a.text, b.text) })
 	return out
@@ -197,107 +180,6 @@ func entryEvents(old, now []api.ConfigEntry) (out []event) {
 	return out
 }
 
-// summarize says what matters most now. Since stays while the headline does.
-func summarize(s *State, left time.Duration, old api.Summary, now time.Time) api.Summary {
-	out := headline(s, left)
-	for _, f := range s.Verdict {
-		if text := s.capital(f.Text); text != out.Headline && text+"." != out.Detail {
-			out.Warnings = append(out.Warnings, s.capital(f.String())+".")
-		}
-	}
-	out.Members, out.Warnings = remarks(s), append(out.Warnings, s.Warnings...)
-	for _, m := range s.Members {
-		if m.Status == "failed" || m.Status == "stopped" {
-			out.Failed = append(out.Failed, m.Name)
-		}
-	}
-	if out.Level != passing {
-		if out.Since = now; withoutDigits(out.Headline) == withoutDigits(old.Headline) {
-			out.Since = old.Since
-		}
-	}
-	return out
-}
-
-func headline(s *State, left time.Duration) api.Summary {
-	var failed []string
-	alive, sessions, rate := 0, 0, 0.0
-	for _, m := range s.Members {
-		switch m.Status {
-		case "failed":
-			failed = append(failed, m.Name)
-		case "alive":
-			alive++
-			sessions += m.Sessions
-			rate += m.Load.RequestRate
-		}
-	}
-	copies := "All is well; there are no sessions yet"
-	switch {
-	case sessions == 0 && len(failed)+len(s.Warnings) > 0:
-		copies = "There are no sessions"
-	case sessions == 1:
-		copies = "The only session has all its copies"
-	case sessions > 1:
-		copies = fmt.Sprintf("All %s have all their copies", count(sessions, "session"))
-	}
-	missing := 0
-	for _, m := range s.Ring.Missing {
-		missing += m.Sessions
-	}
-	if missing > 0 {
-		copies = fmt.Sprintf("%s still %s a copy", count(missing, "session"), either(missing == 1, "lacks", "lack"))
-		if left > 0 {
-			copies += fmt.Sprintf(", for about %s", seconds(left))
-		}
-	}
-	var worst verdict.Finding
-	if len(s.Verdict) > 0 {
-		worst = s.Verdict[0]
-	}
-	switch {
-	case worst.IsCritical():
-		return s.announce(worst, critical)
-	case worst.Sick != "":
-		problem, _, _ := strings.Cut(worst.String(), ": ") // the evidence is among the warnings
-		return api.Summary{Level: warning, Headline: problem, Detail: copies + "."}
-	case worst.Check == verdict.Members && (worst.Tolerable || len(worst.Failed) > 0):
-		return api.Summary{Level: warning, Headline: worst.Text, Detail: "Other machines serve " + either(len(failed) == 1, "its", "their") + " users. " + copies + "."}
-	case worst.Check != "" && worst.Check != verdict.Copies:
-		return s.announce(worst, warning)
-	case missing > 0:
-		return api.Summary{Level: warning, Headline: "Some sessions lack a copy", Detail: copies + "."}
-	}
-	for _, svc := range s.Services {
-		for _, in := range svc.Instances {
-			if in.Health != passing && !in.Maintenance {
-				return api.Summary{Level: warning, Headline: fmt.Sprintf("%s on %s is not healthy", in.Name, in.Member), Detail: strings.TrimSpace(sentence(in.Reason) + " Other instances serve its users.")}
-			}
-		}
-	}
-	for _, m := range s.Ring.Members {
-		if m.Draining && m.Owned > 0 {
-			return api.Summary{Level: passing, Headline: m.Name + " is being drained", Detail: fmt.Sprintf("%s still %s to move.", count(m.Sessions, "session"), either(m.Sessions == 1, "has", "have"))}
-		}
-	}
-	if worst.Check == verdict.Copies {
-		return s.announce(worst, warning)
-	}
-	busy := fmt.Sprintf("%s, %s per second.", count(alive, "machine"), count(int(rate+0.5), "request"))
-	if alive < 2 {
-		return api.Summary{Level: passing, Headline: "One machine holds all sessions", Detail: "A second one would keep them if it fails. " + fmt.Sprintf("%s, %s per second.", count(sessions, "session"), count(int(rate+0.5), "request"))}
-	}
-	return api.Summary{Level: passing, Headline: copies, Detail: busy}
-}
-
-// announce makes a finding the summary.
-func (s *State) announce(f verdict.Finding, level string) api.Summary {
-	if f.Check == verdict.Serving {
-		return api.Summary{Level: level, Headline: "This agent takes no visitors", Detail: s.capital(f.Text) + "."}
-	}
-	return api.Summary{Level: level, Headline: s.capital(f.Text), Detail: sentence(f.Advice)}
-}
-
 // capital begins a text with a capital letter, unless it begins with the name of a member or a service.
 func (s *State) capital(text string) string {
 	first, _, _ := strings.Cut(text, " ")
@@ -323,11 +205,9 @@ func remarks(s *State) map[string]string {
 			}
 		}
 	}
-	for _, svc := range s.Services {
-		for _, in := range svc.Instances {
-			if in.Errors != "" {
-				notes[in.Member] = append(notes[in.Member], svc.Name+" "+in.Errors)
-			}
+	for _, in := range s.instances() {
+		if in.Errors != "" {
+			notes[in.Member] = append(notes[in.Member], in.name+" "+in.Errors)
 		}
 	}
 	out := map[string]string{}
@@ -355,43 +235,6 @@ func part(n, slots int) string {
 		return "half"
 	}
 	return count(n, "slot")
-}
-
-// Explain adds the sentences to the explanation of a session.
-func Explain(s *api.SessionExplanation) {
-	copies := 0
-	for _, c := range s.Copies {
-		switch {
-		case c.State == "ended" && c.Member == s.Owner:
-			s.Summary = "The session has ended"
-		case c.State == "missing" && c.Member == s.Owner && s.Last != nil:
-			s.Summary = "The proxy knows this user, but the application has written nothing to the session"
-		case c.State == "missing" && c.Member == s.Owner:
-			s.Summary = "There is no session with this id"
-		case c.State == "copy":
-			copies++
-		}
-	}
-	if s.Summary == "" {
-		s.Summary = fmt.Sprintf("%s serves this session; %s %s", s.Owner, count(copies, "other machine"), either(copies == 1, "has a copy", "have copies"))
-	}
-	if r := s.Last; r != nil {
-		r.Text = fmt.Sprintf("%s sent it to %s on %s, %s", r.Proxy, r.Instance, r.Member, cmp.Or(reasons[r.Chosen], "chosen by "+strings.ReplaceAll(r.Chosen, "_", " ")))
-	}
-}
-
-// reasons are those of the access log, in words.
-var reasons = map[string]string{
-	"bound":       "where its user was before",
-	"learned":     "where the application's own cookie belongs",
-	"owner":       "on the machine that serves the session",
-	"successor":   "on a machine that has a copy of the session",
-	"session":     "which follows from the session's id",
-	"moved":       "as users are being evened out",
-	"queue":       "which was the first with room",
-	"backup":      "as no other was available",
-	"here":        "on the machine that the browser has asked",
-	"last_resort": "though it had just failed, as all others had",
 }
 
 // count returns a number with its noun: "1 session", "12,345 sessions".

@@ -45,4 +45,5 @@ const (
 	Drops           // how many sessions the callee has flushed or evicted
 	TestWork        // whether the callee's link and disk finish work promptly
 	ProbeInstance   // how an instance at the callee treats a request
+	KeyNames        // that cookies stand for, as the callee has learned
 )

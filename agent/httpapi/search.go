@@ -1,0 +1,165 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/rondel-project/rondel/agent/auth/token"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/api"
+)
+
+// This file finds sessions by what an operator has pasted.
+
+const (
+	maxCookies  = 100 // that are read of a text
+	maxKeyNames = 8   // that are looked for in each database
+	maxFound    = 20  // sessions of a user
+
+	whatToPaste = "paste a session's id, the Cookie header of one of its requests, a whole Redis key, or a user's name"
+)
+
+var headerName = regexp.MustCompile(`(?i)^(set-)?cookie:\s*`)
+
+// unquote returns a text without the spaces and quotes around it.
+func unquote(text string) string { return strings.Trim(text, " \t\r\n\"'") }
+
+// cookiesIn reads a Cookie header, one cookie, or only a value. A browser sends values that http.ParseCookie refuses.
+func cookiesIn(text string) (out []http.Cookie) {
+	for pair := range strings.SplitSeq(headerName.ReplaceAllString(unquote(text), ""), ";") {
+		name, value, _ := strings.Cut(pair, "=")
+		if strings.Trim(value, "= ") == "" { // base64 ends like that
+			name, value = "", pair
+		}
+		if value = unquote(value); value != "" && len(out) < maxCookies {
+			out = append(out, http.Cookie{Name: strings.TrimSpace(name), Value: value})
+		}
+	}
+	return out
+}
+
+// idIn returns the session's id from the value of a cookie: the proxy's is the id, a dot and a
+// tag; that of Express is "s:", the application's own id, a dot and a signature.
+func idIn(value string) session.ID {
+	if plain, err := url.PathUnescape(value); err == nil {
+		value = plain
+	}
+	id, _, _ := strings.Cut(value, ".")
+	if own, ok := strings.CutPrefix(id, "s:"); ok {
+		id = "app:" + own
+	}
+	return session.ID(id)
+}
+
+// readPasted returns what may be ids in a text, and its cookies. Only a whole text can be the id of a key, since the
+// endpoint then asks for an operator.
+func readPasted(text string) (ids []session.ID, cookies []http.Cookie) {
+	if session.ID(text).IsKey() {
+		return []session.ID{session.IDFromText(text)}, nil
+	}
+	cookies = cookiesIn(text)
+	for _, c := range cookies {
+		if id := idIn(c.Value); !id.IsKey() {
+			ids = append(ids, id)
+		}
+	}
+	return ids, cookies
+}
+
+// candidate is a session that may exist.
+type candidate struct {
+	id     session.ID
+	slot   ring.Slot
+	owner  string
+	copies []api.SessionCopy
+}
+
+// those returns the candidates of which a member reports one of some states.
+func those(all []candidate, states ...string) []candidate {
+	return slices.DeleteFunc(slices.Clone(all), func(c candidate) bool {
+		return !slices.ContainsFunc(c.copies, func(held api.SessionCopy) bool { return slices.Contains(states, held.State) })
+	})
+}
+
+// search returns the living sessions that a text names, or else one that it may have named. Anybody may look for an id
+// that is in the text. All other names could be guessed, and need an operator.
+func (s *Server) search(r *request, text string) ([]candidate, error) {
+	ctx := r.Context()
+	ids, cookies := readPasted(text)
+	all := s.inspect(ctx, ids)
+	if living := those(all, "owner", "copy"); len(living) > 0 {
+		return living, nil
+	}
+	names := s.o.Catalog.KeyNames(ctx, cookies)
+	if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(ids, session.ID(name)) }); len(names) == 0 && len(all) > 0 {
+		return all[:1], nil
+	}
+	var refusal *api.Error
+	if errors.As(s.authorize(r, token.Operator), &refusal) {
+		refusal.Message = "this is not the id of a living session, and only an operator may look for a Redis key, an application's cookie or a user's name; " + refusal.Message
+		return nil, refusal
+	}
+	keys := s.inspect(ctx, idsOfKeys(append([]string{text, unquote(text)}, names...)))
+	if living := those(keys, "owner", "copy"); len(living) > 0 {
+		return living, nil
+	}
+	if gone := append(those(keys, "ended"), all...); len(gone) > 0 {
+		return gone[:1], nil
+	}
+	return s.searchUser(ctx, unquote(text))
+}
+
+// searchUser returns the sessions of a user.
+func (s *Server) searchUser(ctx context.Context, name string) ([]candidate, error) {
+	var ids []session.ID
+	if name != "" { // which would select all
+		listed, err := s.o.Sessions.List(ctx, session.Filter{Principal: name, Limit: maxFound})
+		if err != nil {
+			return nil, err
+		}
+		for _, one := range listed {
+			ids = append(ids, one.ID)
+		}
+	}
+	if found := s.inspect(ctx, ids); len(found) > 0 {
+		return found, nil
+	}
+	return nil, failure(http.StatusNotFound, api.CodeNotFound, "no session was found by this text: %s", whatToPaste)
+}
+
+// idsOfKeys returns the ids that some names have in each database, or are themselves.
+func idsOfKeys(names []string) (ids []session.ID) {
+	var seen []string
+	for _, name := range names {
+		if len(seen) == maxKeyNames || slices.Contains(seen, name) {
+			continue
+		}
+		seen, ids = append(seen, name), append(ids, session.IDFromText(name))
+		for db := range session.Databases {
+			ids = append(ids, session.KeyID(db, []byte(name)))
+		}
+	}
+	return ids
+}
+
+// inspect asks the members what they hold of those ids that are valid.
+func (s *Server) inspect(ctx context.Context, ids []session.ID) (out []candidate) {
+	for n, id := range ids {
+		if slot, err := s.o.Ring.Locate(string(id)); err == nil && !slices.Contains(ids[:n], id) {
+			out = append(out, candidate{id: id, slot: slot})
+		}
+	}
+	var asking sync.WaitGroup
+	for n := range out {
+		asking.Go(func() { out[n].owner, out[n].copies = s.o.Sessions.Copies(ctx, out[n].id) })
+	}
+	asking.Wait()
+	return out
+}

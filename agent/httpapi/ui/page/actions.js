@@ -2,6 +2,7 @@
 // it is done.
 import { html, useEffect, useRef, useState } from './vendor/preact.js';
 import { pause, request } from './cluster.js';
+import { Token, needsToken, withCode } from './parts.js';
 
 let begin;
 
@@ -41,12 +42,9 @@ function Confirm({ name, explain, path, method = 'PUT', number, progress, done, 
     try {
       await request(method, path, number && { [number.field]: value });
     } catch (error) {
-      return setState({ error, needsToken: error.status === 401 || error.status === 403 });
+      return setState({ error });
     }
     return follow(value);
-  };
-  const takeToken = event => {
-    sessionStorage.setItem('token', event.target.value.trim());
   };
   const { working, error } = state;
   return html`<dialog ref=${dialog} onClose=${close} aria-label=${name}>
@@ -55,8 +53,8 @@ function Confirm({ name, explain, path, method = 'PUT', number, progress, done, 
       <p role="status">${state.done ? `Done: ${done}` : working ? state.text : explain}</p>
       ${working && html`<progress value=${state.share} aria-label="Progress"></progress>`}
       ${number && !working && !state.done && html`<label>${number.field} <input ref=${input} type="number" min="0" max=${number.max} required defaultValue=${number.value}/></label>`}
-      ${error && html`<p class="problem" role="alert">${error.message}</p>`}
-      ${state.needsToken && html`<label>Token <input type="password" autocomplete="off" onInput=${takeToken} placeholder="rondel token create -role=operator"/></label>`}
+      ${error && html`<p class="problem" role="alert">${needsToken(error) ? 'This needs a valid token of an operator.' : withCode(error.message)}</p>`}
+      ${needsToken(error) && html`<${Token}/>`}
       <p class="buttons">
         ${!working && !state.done && html`<button class="main">${name}</button>`}
         <button type="button" onClick=${() => dialog.current.close()}>${working || state.done ? 'Close' : 'Cancel'}</button>

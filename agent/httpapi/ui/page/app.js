@@ -1,7 +1,7 @@
 // The page: its header, its first sentence, and what the address after # selects.
 import { html, render, useEffect, useState } from './vendor/preact.js';
 import { cluster, onChange, run } from './cluster.js';
-import { Ago, time, withCode } from './parts.js';
+import { Ago, moment, withCode } from './parts.js';
 import { Member, Members } from './members.js';
 import { Ring, moving } from './ring.js';
 import { Action, Dialog } from './actions.js';
@@ -13,17 +13,18 @@ function Events({ last = 200 }) {
   if (!events.length) return html`<p class="quiet">Nothing since this agent started.</p>`;
   // Rows have no key: so the texts change, and nothing moves.
   return html`<table class="events"><tbody>${events.map(e => html`<tr>
-    <td class="quiet">${time(e.Time)}</td><td class=${e.Level}>${withCode(e.Text)}</td></tr>`)}</tbody></table>`;
+    <td class="quiet">${moment(e.Time)}</td><td class=${e.Level}>${withCode(e.Text)}</td></tr>`)}</tbody></table>`;
 }
 
 function Summary() {
-  const { Headline, Since, Detail } = cluster.summary;
-  return html`<h1 class="summary" role="status">${withCode(Headline)}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t} now)`}/>`}. <span class="quiet">${withCode(Detail)}</span></h1>`;
+  const { Headline, Since, Detail } = cluster.lost ? { Headline: 'The state of the cluster is not known' } : cluster.summary;
+  return html`<h1 class="summary" role="status">${withCode(Headline)}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t} now, since ${moment(Since)})`}/>`}. <span class="quiet">${withCode(Detail)}</span></h1>`;
 }
 
 function Warnings() {
-  const all = cluster.summary.Warnings;
-  return all && html`<ul class="warnings" aria-label="Warnings">${all.map(text => html`<li>${withCode(text)}</li>`)}</ul>`;
+  const { Warnings: all, WarningsSince: since = [] } = cluster.summary;
+  return all && html`<ul class="warnings" aria-label="Warnings">${all.map((text, i) => html`
+    <li>${withCode(text)} ${since[i] && html`<span class="quiet">Since ${moment(since[i])}.</span>`}</li>`)}</ul>`;
 }
 
 function Overview() {
@@ -55,22 +56,15 @@ function decode(name) {
   }
 }
 
-function view(path) {
+function view(path, searches) {
   const [, kind, name] = path.match(/^#\/(\w*)\/?(.*)$/) || ['', '', ''];
   switch (kind) {
     case 'members': return !name ? html`<h1>Members</h1><${Members} all/>` : html`<${Member} key=${name} name=${decode(name)}/>`;
     case 'services': return html`<h1>Services</h1><${Services} full/>`;
     case 'events': return html`<h1>What happened</h1><${Events}/>`;
-    case 'sessions': return html`<${Session} id=${decode(name)}/>`;
+    case 'sessions': return html`<${Session} key="${searches} ${name}" text=${decode(name)}/>`;
     default: return html`<${Overview}/>`;
   }
-}
-
-// A cookie can be pasted as the browser shows it: NAME=VALUE.
-function find(event) {
-  event.preventDefault();
-  const text = new FormData(event.target).get('session').trim().replace(/^[^=]*=(?=.)/, '');
-  if (text) location.hash = `#/sessions/${encodeURIComponent(text)}`;
 }
 
 const pages = [['', 'Cluster'], ['services', 'Services'], ['events', 'Events']];
@@ -84,15 +78,24 @@ function App() {
     return () => removeEventListener('hashchange', follow);
   }, []);
   useEffect(() => onChange(() => update(n => n + 1)), []);
+  const [searches, count] = useState(0);
+  const find = event => {
+    event.preventDefault();
+    const text = new FormData(event.target).get('session').trim();
+    if (!text) return;
+    location.hash = `#/sessions/${encodeURIComponent(text)}`;
+    setPath(location.hash);
+    count(searches + 1);
+  };
   const kind = path.match(/^#\/(\w*)/)?.[1] || '';
   return html`
     <header>
       <nav aria-label="Pages"><a class="name" href="#/">Rondel</a>
         ${pages.map(([to, title]) => html`<a href="#/${to}" aria-current=${kind === to ? 'page' : undefined}>${title}</a>`)}</nav>
-      <form role="search" onSubmit=${find}><input type="search" name="session" placeholder="Find a session by id or cookie" aria-label="Find a session by id or cookie" autocomplete="off" spellcheck="false"/></form>
+      <form role="search" onSubmit=${find}><input type="search" name="session" placeholder="Find a session: id, cookie, key or user" aria-label="Find a session: id, cookie, key or user" autocomplete="off" spellcheck="false"/></form>
     </header>
-    ${cluster.lost && cluster.ready && html`<p class="lost" role="alert">${location.host} stopped responding <${Ago} since=${cluster.lost}/>. What you see is from before. Looking for another agent …</p>`}
-    <main>${cluster.ready ? view(path) : html`<p class="quiet" role="status">${cluster.error ? cluster.error.message : 'Asking the agent …'}</p>`}</main>`;
+    ${cluster.lost && cluster.ready && html`<p class="lost" role="alert">The agent at ${location.host} stopped responding <${Ago} since=${cluster.lost}/>. What you see is from before. Looking for another agent …</p>`}
+    <main>${cluster.ready ? view(path, searches) : html`<p class="quiet" role="status">${cluster.error ? cluster.error.message : 'Asking the agent …'}</p>`}</main>`;
 }
 
 render(html`<${App}/>`, document.getElementById('page'));

@@ -20,6 +20,9 @@ export const isGone = ({ Name }) => Boolean(cluster.summary.Failed?.includes(Nam
   || cluster.members.some(m => m.Name === Name && m.Status !== 'alive')
   || cluster.ring.Members.some(m => m.Name === Name && m.State === 'down');
 
+// nameOf returns the name of an instance's service, or its id if its member has several.
+export const nameOf = i => (cluster.services.find(s => s.Name === i.Name)?.Instances.some(o => o.Member === i.Member && o.ID !== i.ID) ? i.ID : i.Name);
+
 const listeners = new Set();
 let drawn = false;
 
@@ -39,18 +42,19 @@ function changed() {
 }
 
 // request calls the API. A response that is no success becomes an Error with the agent's words.
-export async function request(method, path, body) {
+export async function request(method, path, body, signal = AbortSignal.timeout(30000)) {
   const headers = {};
   const token = sessionStorage.getItem('token');
   if (token) headers['X-Rondel-Token'] = token;
   if (body !== undefined) headers['Content-Type'] = 'application/json';
-  const response = await fetch(path, { method, headers, body: body === undefined ? undefined : JSON.stringify(body) });
+  const response = await fetch(path, { method, headers, signal, body: body === undefined ? undefined : JSON.stringify(body) })
+    .catch(cause => { throw new Error('The agent does not respond.', { cause }); });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
   throw Object.assign(new Error(problem.Error || `The agent responds with status ${response.status}.`), { status: response.status, code: problem.Code });
 }
 
-export const get = async path => (await request('GET', path)).json();
+export const get = async (path, signal) => (await request('GET', path, undefined, signal)).json();
 
 const points = 180;
 
@@ -95,9 +99,9 @@ const handlers = {
   history: append,
 };
 
-async function read() {
+async function read(signal) {
   const [overview, members, ring, services] = await Promise.all(
-    ['/v1/status/overview', '/v1/agent/members', '/v1/ring', '/v1/catalog/services'].map(get));
+    ['/v1/status/overview', '/v1/agent/members', '/v1/ring', '/v1/catalog/services'].map(path => get(path, signal)));
   Object.assign(cluster, {
     ready: true, lost: null, members: members.filter(m => m.Status !== 'left').sort(byName('Name')), ring, services,
     summary: overview.Summary, events: overview.Events, history: overview.History,
@@ -105,57 +109,69 @@ async function read() {
   changed();
 }
 
-// follow applies events until the stream ends. The agent sends at least a comment each 15 s.
+// An agent sends at least a comment each second. Reading the state of a large cluster may take longer.
+const longestSilence = 2500;
+const longestRead = 4000;
+
+// follow applies events until the stream ends.
 async function follow() {
-  const stream = (await request('GET', '/v1/event/stream')).body.pipeThrough(new TextDecoderStream()).getReader();
-  await read();
-  let text = '';
-  for (;;) {
-    let timer;
-    const silence = new Promise((_, reject) => { timer = setTimeout(() => reject(new Error('silence')), 20000); });
-    const { done, value } = await Promise.race([stream.read(), silence]).finally(() => clearTimeout(timer));
-    if (done) return;
-    const events = (text + value).split('\n\n');
-    text = events.pop();
-    for (const event of events) {
-      const [, kind, data] = event.match(/^event: (.*)\ndata: (.*)$/) || [];
-      if (handlers[kind]) handlers[kind](JSON.parse(data));
+  const abort = new AbortController();
+  const within = (ms, promise) => {
+    const timer = setTimeout(() => abort.abort(), ms);
+    return promise.finally(() => clearTimeout(timer));
+  };
+  try {
+    const { body } = await within(longestSilence, request('GET', '/v1/event/stream', undefined, abort.signal));
+    const stream = body.pipeThrough(new TextDecoderStream()).getReader();
+    await within(longestRead, read(abort.signal));
+    for (let text = ''; ;) {
+      const { done, value } = await within(longestSilence, stream.read());
+      if (done) return;
+      const events = (text + value).split('\n\n');
+      text = events.pop();
+      for (const event of events) {
+        const [, kind, data] = event.match(/^event: (.*)\ndata: (.*)$/) || [];
+        if (!handlers[kind]) continue;
+        handlers[kind](JSON.parse(data));
+        changed();
+      }
     }
-    changed();
+  } finally {
+    abort.abort();
   }
 }
 
 export const pause = ms => new Promise(resolve => { setTimeout(resolve, ms); });
 
-// anotherAgent returns the address of an agent that responds here.
-function anotherAgent() {
-  const others = cluster.members.filter(m => m.Status === 'alive').map(m => {
+// anAgent returns the address of an agent that responds here. The page's own has a head start.
+function anAgent() {
+  const others = cluster.members.filter(m => !isGone(m)).map(m => {
     const host = m.Addr.includes(':') ? `[${m.Addr}]` : m.Addr;
     return `${location.protocol}//${host}:${m.Tags.http_port}`;
-  }).filter(at => at !== location.origin);
-  return Promise.any(others.map(async at => {
-    await fetch(`${at}/v1/health/agent?serving`, { mode: 'no-cors', signal: AbortSignal.timeout(1500) });
+  });
+  const ask = async (at, after) => {
+    await pause(after);
+    await fetch(`${at}/ui/icon.svg`, { mode: 'no-cors', cache: 'no-store', signal: AbortSignal.timeout(1500) });
     return at;
-  })).catch(() => null);
+  };
+  return Promise.any([ask(location.origin, 0), ...others.map(at => ask(at, 400))]).catch(() => location.origin);
 }
+
+// Only the demo can put the page into a frame. It chooses the agent itself, and keeps the token from it.
+const isInDemo = window.top !== window;
 
 // run follows the cluster for as long as the page is open.
 export async function run() {
   for (;;) {
-    cluster.error = null;
-    try {
-      await follow();
-    } catch (error) {
-      cluster.error = error;
-    }
+    cluster.error = await follow().then(() => null, error => error);
     // Where there is no certificate, anybody could respond at this address next.
-    if (location.protocol === 'http:') sessionStorage.removeItem('token');
-    cluster.lost ??= new Date();
+    if (location.protocol === 'http:' && !isInDemo) sessionStorage.removeItem('token');
+    if (cluster.error) cluster.lost ??= new Date();
     changed();
-    if (cluster.error instanceof TypeError) { // there is no connection
-      const other = await anotherAgent();
-      if (other) location.replace(`${other}/ui/${location.hash}`);
+    if (cluster.error && !cluster.error.status && !isInDemo) {
+      const agent = await anAgent();
+      if (agent !== location.origin) location.replace(`${agent}/ui/${location.hash}`);
     }
-    await pause(cluster.error ? 1000 : 250);
+    await pause(cluster.error?.status ? 1000 : 250);
   }
 }

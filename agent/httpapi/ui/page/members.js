@@ -1,6 +1,6 @@
 // Members: the table of the first page, and the page of one member.
 import { html, useEffect, useState } from './vendor/preact.js';
-import { absence, cluster, get, isGone } from './cluster.js';
+import { absence, cluster, get, isGone, nameOf } from './cluster.js';
 import { Action } from './actions.js';
 import { Chart, Dot, Line, colour, count, percent, plural, rate } from './parts.js';
 
@@ -19,7 +19,7 @@ export function Members({ all }) {
     : cluster.members.filter(m => isGone(m) || remark(m) || m.Name === cluster.ring.Leader).slice(0, few);
   const others = cluster.members.filter(m => !shown.includes(m));
   const most = Math.max(1, ...Object.values(lines).flatMap(l => l.Requests));
-  return html`<table>
+  return html`<table class="rows">
     <thead><tr><th>Name</th><th class="wide">Requests, 15 min</th><th class="number">per s</th><th class="number">Sessions</th><th class="number">CPU</th><th></th></tr></thead>
     <tbody>${shown.map(m => {
       const gone = isGone(m);
@@ -122,6 +122,6 @@ export function Member({ name }) {
       <dt>Version</dt><dd>${member.Version}</dd>
       <dt>Role</dt><dd>${member.Role}</dd>
       ${place && html`<dt>Slots</dt><dd>${place.Owned} served, ${place.Copies} copies for ${names(Object.keys(place.HoldsFor).sort()) || 'nobody'}</dd>`}
-      ${instances.length > 0 && html`<dt>Applications</dt><dd>${names(instances.map(i => i.Name))}</dd>`}
+      ${instances.length > 0 && html`<dt>Applications</dt><dd>${names(instances.map(nameOf))}</dd>`}
     </dl>`;
 }

@@ -19,6 +19,8 @@ export function duration(seconds) {
 
 export const time = at => new Date(at).toLocaleTimeString('en-GB');
 
+export const moment = at => `${new Date(at).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} ${time(at)}`;
+
 // Ago says how long ago something was, and counts on by itself.
 export function Ago({ since, text = time => `${time} ago` }) {
   const [, tick] = useState(0);
@@ -31,6 +33,13 @@ export function Ago({ since, text = time => `${time} ago` }) {
 
 // withCode shows what stands between backticks as code.
 export const withCode = (text = '') => text.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+
+// Token asks for a token, and keeps it for this tab.
+export const Token = () => html`<label>Token, from <code>sudo rondel token create -role=operator</code>
+  <input type="password" autocomplete="off" required onInput=${event => sessionStorage.setItem('token', event.target.value.trim())}/></label>`;
+
+// needsToken reports whether an operator's token would help against an error.
+export const needsToken = error => [401, 403].includes(error?.status);
 
 const words = { passing: 'healthy', warning: 'impaired', critical: 'not healthy' };
 

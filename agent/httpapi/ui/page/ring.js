@@ -36,7 +36,7 @@ export function Ring() {
   const [chosen, choose] = useState(null);
   const { Members, Leader } = cluster.ring;
   const slots = Members.reduce((sum, m) => sum + m.Slots, 0) || 1;
-  const sessions = cluster.members.reduce((sum, m) => sum + m.Sessions, 0);
+  const sessions = cluster.summary.Sessions;
   const labelled = Members.length <= 16;
   const detailed = Members.length <= 8;
   let angle = 0;
@@ -49,8 +49,8 @@ export function Ring() {
   const dim = name => (chosen && chosen !== name ? 'dim' : '');
   const one = Members.find(m => m.Name === chosen);
   const middle = one
-    ? [count(one.Sessions), `sessions at ${one.Name}`, `copies for ${Object.keys(one.HoldsFor).sort().join(', ') || 'nobody'}`]
-    : [count(sessions), sessions === 1 ? 'session' : 'sessions', cluster.ring.Moving ? `${count(cluster.ring.Moving)} slots are moving` : ''];
+    ? [isGone(one) ? '–' : count(one.Sessions), `sessions at ${one.Name}`, `copies for ${Object.keys(one.HoldsFor).sort().join(', ') || 'nobody'}`]
+    : [sessions === undefined ? '–' : count(sessions), sessions === 1 ? 'session' : 'sessions', cluster.ring.Moving ? `${count(cluster.ring.Moving)} slots are moving` : ''];
   return html`<svg class="ring" viewBox="-255 -180 510 360" role="group" aria-label="The ring">
     <defs><pattern id="hatch" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><path d="M0 0V5" stroke="var(--quiet)" stroke-width="1.6"/></pattern></defs>
     ${shares.map(m => html`<a key=${m.Name} href="#/members/${encodeURIComponent(m.Name)}" class=${dim(m.Name)}

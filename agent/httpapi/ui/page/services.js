@@ -1,6 +1,6 @@
 // Services and their instances.
 import { html, useEffect, useState } from './vendor/preact.js';
-import { absence, byName, cluster, get, isGone, request } from './cluster.js';
+import { absence, byName, cluster, get, isGone, nameOf, request } from './cluster.js';
 import { Action } from './actions.js';
 import { Dot, plural, rate, time } from './parts.js';
 
@@ -17,7 +17,7 @@ function level(i) {
 // why says in words why an instance does not get its full share.
 function why(i) {
   if (onGone(i)) return `machine ${absence(i.Member)}`;
-  if (i.Maintenance) return i.Reason ? `maintenance: ${i.Reason}` : 'maintenance';
+  if (i.Maintenance) return i.Reason && i.Reason !== 'in maintenance' ? `maintenance: ${i.Reason}` : 'maintenance';
   if (i.Drain) return i.Reason ? `no new users: ${i.Reason}` : 'no new users';
   if (i.Reason || i.Errors) return i.Reason || i.Errors;
   if (i.Weight === 0) return 'weight 0: no new users';
@@ -44,28 +44,28 @@ const left = (i, figure, noun) => async (_, seconds) => {
 const evened = service => async (_, seconds) => {
   const { Even, Clients, Instances } = await (await request('PUT', `${balanceOf(service)}${seconds > 30 ? '?all' : ''}`)).json();
   const surplus = Instances.reduce((sum, i) => sum + Math.max(0, i.Clients - Math.round(i.Share * Clients)), 0);
-  return { left: Even ? 0 : Math.max(1, surplus), text: `${plural(surplus, 'user')} still to move, each with the next request. Closing this ends it; who has moved stays there.` };
+  return { left: Even ? 0 : Math.max(1, surplus), text: `Some instances have had ${plural(surplus, 'user')} too many in the last two minutes. Each moves with its next request, until you close this.` };
 };
 
 function Weight({ i }) {
   return html`<${Action} name="Weight" path="/v1/agent/service/weight/${encodeURIComponent(i.ID)}?node=${encodeURIComponent(i.Member)}" number=${{ field: 'Weight', value: i.Weight, max: 65535 }}
-    explain="${i.Name} on ${i.Member} gets new users in proportion to its weight; with 0 it gets none. Those that it has stay."
+    explain="${nameOf(i)} on ${i.Member} gets new users in proportion to its weight; with 0 it gets none. Those that it has stay."
     progress=${weighs(i)} done="all machines go by the new weight. “Weight” changes it again."/>`;
 }
 
 function Actions({ i }) {
   const path = `/v1/agent/service/maintenance/${encodeURIComponent(i.ID)}?node=${encodeURIComponent(i.Member)}&enable=`;
   if (i.Maintenance || i.Drain) {
-    return html`<${Action} name="Back to service" path="${path}false${i.Drain ? '&drain=true' : ''}" progress=${healthy(i)} done="${i.Name} on ${i.Member} gets users again."
-      explain="${i.Name} on ${i.Member} gets users again, as soon as it is healthy."/>`;
+    return html`<${Action} name="Back to service" path="${path}false${i.Drain ? '&drain=true' : ''}" progress=${healthy(i)} done="${nameOf(i)} on ${i.Member} gets users again."
+      explain="${nameOf(i)} on ${i.Member} gets users again, as soon as it is healthy."/>`;
   }
   return html`
     <${Action} name="Drain" path="${path}true&drain=true" progress=${left(i, 'Clients', 'user')}
       done="nobody uses it, and it can be stopped. “Back to service” ends the drain."
-      explain="${i.Name} on ${i.Member} gets no new users. Those that it has stay for as long as they use it."/>
+      explain="${nameOf(i)} on ${i.Member} gets no new users. Those that it has stay for as long as they use it."/>
     <${Action} name="Maintenance" path="${path}true" progress=${left(i, 'InFlight', 'request')}
       done="no request runs there, and it can be stopped. “Back to service” ends the maintenance."
-      explain="The users of ${i.Name} on ${i.Member} go to the other instances at once, and keep their sessions."/>`;
+      explain="The users of ${nameOf(i)} on ${i.Member} go to the other instances at once, and keep their sessions."/>`;
 }
 
 // useBalance asks all members every 5 s how the users and requests of a service are spread. Without
@@ -76,7 +76,7 @@ function useBalance(name) {
     let before;
     const ask = async () => {
       const now = await get(balanceOf(name)).catch(() => null);
-      if (!now) return;
+      if (!now) return setState({ rates: {} });
       const at = Date.now();
       const rates = {};
       for (const i of now.Instances) {
@@ -84,7 +84,7 @@ function useBalance(name) {
         if (old && i.Requests >= old.Requests) rates[i.Member + i.ID] = ((i.Requests - old.Requests) * 1000) / (at - before.at);
       }
       before = { now, at };
-      setState({ balance: now, rates });
+      return setState({ balance: now, rates });
     };
     ask();
     const timer = setInterval(ask, 5000);
@@ -109,12 +109,12 @@ export function Service({ service, full }) {
   const well = all.filter(i => i.Health === 'passing' && !i.Maintenance && !i.Errors && !onGone(i)).length;
   return html`<section>
     <h2>${routes(service)}${service.Name} <span class="quiet">${well} of ${plural(service.Instances.length, 'instance')} healthy</span></h2>
-    <table>
+    <table class="rows">
       <thead class="hidden"><tr><th>Member</th><th>Traffic</th><th>per s</th><th>State</th>${full && html`<th>Address</th><th>Weight</th><th>In flight</th><th>Actions</th>`}</tr></thead>
       <tbody>${shown.map(i => {
         const now = rates[i.Member + i.ID];
         return html`<tr key=${i.Member + i.ID}>
-          <th scope="row"><${Dot} level=${level(i)}/><a href="#/members/${encodeURIComponent(i.Member)}">${i.Member}</a></th>
+          <th scope="row"><${Dot} level=${level(i)}/><a href="#/members/${encodeURIComponent(i.Member)}">${i.Member}</a> ${nameOf(i) !== i.Name && html`<span class="quiet">${i.ID}</span>`}</th>
           <td class="wide"><span class="bar"><span style=${{ width: `${((now || 0) / most) * 100}%` }}></span></span></td>
           <td class="number">${now === undefined ? '' : `${rate(now)} per s`}</td>
           <td class="quiet remark">${why(i)}${i.EjectedUntil ? `, tried again at ${time(i.EjectedUntil)}` : ''}</td>

@@ -57,7 +57,7 @@ type client struct {
 
 // response is the shop's response.
 type response struct {
-	Session  string         `json:"ID"` // a digest
+	Session  string         `json:"ID"`
 	Items    map[string]int `json:"Attributes"`
 	Count    int            `json:"Value"` // after one was added
 	Owner    string

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +53,12 @@ func (f *Front) URL() string { return "http://" + f.listener.Addr().String() + "
 
 // Address returns host:port.
 func (f *Front) Address() string { return f.listener.Addr().String() }
+
+// Serving returns the first machine whose agent reports that it serves.
+func (f *Front) Serving() (machine int, ok bool) {
+	machine = slices.IndexFunc(f.targets, func(t *target) bool { return t.serving.Load() })
+	return machine, machine >= 0
+}
 
 // Run forwards connections until ctx ends.
 func (f *Front) Run(ctx context.Context) error {

@@ -168,6 +168,9 @@ func (m *Machines) Dir() string { return m.dir }
 // Place returns where the processes of a machine listen.
 func (m *Machines) Place(i int) agents.Place { return m.cluster[i].Place }
 
+// Socket returns the path at which operators reach an agent's API.
+func (m *Machines) Socket(i int) string { return filepath.Join(m.dir, m.cluster[i].Name, "api.sock") }
+
 // Client returns a client of an agent.
 func (m *Machines) Client(i int) *api.Client { return m.cluster[i].API }
 
@@ -211,7 +214,7 @@ func (m *Machines) AddShop(ctx context.Context) (remove func(), err error) {
 	}
 	first := service(shopName(0), m.Place(0).App())
 	remove = func() {
-		_ = m.configure(first) // the agent may be dead
+		_ = m.configure(first) // the agent may have just ended
 		_ = run.Kill()         // it may have ended
 		<-run.Ended()
 	}
@@ -234,7 +237,10 @@ func (m *Machines) configure(services string) error {
 	if err := os.WriteFile(m.serviceFile(0), []byte(services), 0o600); err != nil {
 		return err
 	}
-	return syscall.Kill(m.Agents()[0].Pid, syscall.SIGHUP)
+	if first := m.Agents()[0]; first.Alive() { // otherwise it reads the file when it starts
+		return syscall.Kill(first.Pid, syscall.SIGHUP)
+	}
+	return nil
 }
 
 // launch starts a process.

@@ -3,20 +3,22 @@ package page
 import (
 	"context"
 	"crypto/rand"
+	"crypto/subtle"
 	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/command/demo/machines"
 )
@@ -31,7 +33,10 @@ type Page struct {
 	path     string // cannot be guessed: other users of this machine must not end processes of this one
 	shop     *httputil.ReverseProxy
 	agent    *httputil.ReverseProxy
-	changing sync.Mutex // held while processes are started or killed
+
+	checking sync.Mutex // held during a check
+	changing sync.Mutex // held while processes are started or killed, and guards endCheck
+	endCheck context.CancelCauseFunc
 }
 
 // New returns a page at a free port of this machine.
@@ -45,13 +50,12 @@ func New(m *machines.Machines) (*Page, error) {
 		return nil, errors.Join(err, l.Close())
 	}
 	p := &Page{machines: m, listener: l, path: "/demo/" + rand.Text() + "/"}
-	p.shop = &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(front) }}
+	quiet := log.New(io.Discard, "", 0) // machines are killed on purpose
+	// Each request has a connection of its own, since the last one may lead to a frozen agent.
+	p.shop = &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(front) }, Transport: &http.Transport{DisableKeepAlives: true}, ErrorLog: quiet}
 	p.agent = &httputil.ReverseProxy{
 		FlushInterval: -1, // events are sent at once
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(&url.URL{Scheme: "http", Host: p.agentAddress()})
-			r.Out.Header.Del("Origin")
-		},
+		Rewrite:       p.toAgent, Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialAgent}, ErrorLog: quiet,
 		ModifyResponse: func(r *http.Response) error {
 			r.Header.Del("Content-Security-Policy") // it forbids frames
 			return nil
@@ -63,14 +67,30 @@ func New(m *machines.Machines) (*Page, error) {
 // URL returns the page's address.
 func (p *Page) URL() string { return "http://" + p.listener.Addr().String() + p.path }
 
-// agentAddress returns host:port of the API of the first agent that runs.
-func (p *Page) agentAddress() string {
-	for i, a := range p.machines.Agents() {
-		if a.Alive() {
-			return p.machines.Place(i).HTTP()
-		}
+// socketKey is the key of a context's value that names the socket for a request.
+type socketKey struct{}
+
+// toAgent addresses a request to an agent that serves, or else to one that runs. The page's path serves as a token:
+// whoever knows it may kill the machines anyway, and reaches the agent as an operator.
+func (p *Page) toAgent(r *httputil.ProxyRequest) {
+	agents := p.machines.Agents()
+	i, ok := p.machines.Front.Serving()
+	if !ok || !agents[i].Alive() {
+		i = max(slices.IndexFunc(agents, (*machines.Process).Alive), 0)
 	}
-	return p.machines.Place(0).HTTP()
+	r.SetURL(&url.URL{Scheme: "http", Host: p.machines.Place(i).HTTP()})
+	r.Out.Header.Del("Origin")
+	if subtle.ConstantTimeCompare([]byte(r.In.Header.Get("X-Rondel-Token")), []byte(p.path)) == 1 {
+		r.Out.Header.Del("X-Rondel-Token")
+		r.Out = r.Out.WithContext(context.WithValue(r.Out.Context(), socketKey{}, p.machines.Socket(i)))
+	}
+}
+
+func dialAgent(ctx context.Context, network, address string) (net.Conn, error) {
+	if socket, ok := ctx.Value(socketKey{}).(string); ok {
+		network, address = "unix", socket
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
 // Run serves until ctx ends.
@@ -137,55 +157,4 @@ func (p *Page) respond(do func(ctx context.Context, machine int) (any, error)) h
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(out) // an error means that the client has disconnected
 	}
-}
-
-func (p *Page) kill(_ context.Context, i int) (any, error) {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	return nil, errors.Join(p.machines.Kill(p.machines.Agents()[i]), p.machines.Kill(p.machines.Shops()[i]))
-}
-
-func (p *Page) start(_ context.Context, i int) (any, error) {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	for _, ended := range []*machines.Process{p.machines.Agents()[i], p.machines.Shops()[i]} {
-		if !ended.Alive() {
-			if err := p.machines.Restart(ended); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return nil, nil
-}
-
-// check sends 100 new clients, 10 at a time, to four instances, and returns how many each got.
-func (p *Page) check(ctx context.Context, _ int) (any, error) {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	remove, err := p.machines.AddShop(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer remove()
-	counts, mu := map[string]int{}, sync.Mutex{}
-	var clients errgroup.Group
-	clients.SetLimit(10)
-	for range 100 {
-		clients.Go(func() error {
-			r, err := http.Get(p.machines.Front.URL() + "cart.json")
-			if err != nil {
-				return err
-			}
-			defer r.Body.Close()
-			var cart struct{ Instance string }
-			if err := json.NewDecoder(r.Body).Decode(&cart); err != nil {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			counts[cart.Instance]++
-			return nil
-		})
-	}
-	return counts, clients.Wait()
 }

@@ -3,7 +3,6 @@ import java.io.IOException;
 import java.net.*;
 import java.net.http.*;
 import java.nio.charset.StandardCharsets;
-import java.security.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.Executors;
@@ -62,11 +61,6 @@ public final class Shop {
             : session(agents, request, "DELETE", attribute);
     }
 
-    static String digest(String id) throws NoSuchAlgorithmException {
-        byte[] sum = MessageDigest.getInstance("SHA-256").digest(id.getBytes(StandardCharsets.UTF_8));
-        return HexFormat.of().formatHex(sum, 0, 6);
-    }
-
     static void send(HttpExchange exchange, int status, String type, byte[] body) throws IOException {
         exchange.getResponseHeaders().set("Content-Type", type);
         exchange.sendResponseHeaders(status, body.length);
@@ -88,13 +82,12 @@ public final class Shop {
             }
             try {
                 Response response = handle(agents, exchange);
-                // The id is a secret.
                 String id = Objects.requireNonNullElse(exchange.getRequestHeaders().getFirst("Rondel-Session"), "");
                 String json = response.json().replaceFirst("\"ID\": *\"[^\"]*\"", String.format(
                     "\"ID\":\"%s\",\"Instance\":\"%s\",\"Member\":\"%s\",\"PID\":%d",
-                    digest(id), args[1], args[2], ProcessHandle.current().pid()));
+                    id, args[1], args[2], ProcessHandle.current().pid()));
                 send(exchange, response.status(), "application/json", json.getBytes(StandardCharsets.UTF_8));
-            } catch (InterruptedException | NoSuchAlgorithmException e) {
+            } catch (InterruptedException e) {
                 throw new IOException(e);
             }
         });

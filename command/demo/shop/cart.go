@@ -2,16 +2,14 @@ package shop
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"os"
 
 	"github.com/rondel-project/rondel/api"
 )
 
-// Cart is the agent's response about the session, with a digest instead of the id, which
-// must stay secret, and the instance that responded.
+// Cart is the agent's response about the session, and the instance that responded. It has
+// the id so that visitors can search for it. A real shop would keep that from its scripts.
 type Cart struct {
 	ID         string
 	Version    uint64                     `json:",omitempty"`
@@ -24,14 +22,8 @@ type Cart struct {
 	PID        int
 }
 
-// Digest returns a short name of a session that does not reveal its id.
-func Digest(session string) string {
-	sum := sha256.Sum256([]byte(session))
-	return hex.EncodeToString(sum[:6])
-}
-
 func (s *Shop) newCart(session string) Cart {
-	return Cart{ID: Digest(session), Instance: s.cfg.Name, Member: s.cfg.Member, PID: os.Getpid()}
+	return Cart{ID: session, Instance: s.cfg.Name, Member: s.cfg.Member, PID: os.Getpid()}
 }
 
 // cart reads a session. Before the first write the cart is empty.

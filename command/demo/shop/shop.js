@@ -1,5 +1,4 @@
 // The demo's shop: node shop.js HOST:PORT NAME MEMBER URL...
-const { createHash } = require('node:crypto');
 const { readFileSync } = require('node:fs');
 const http = require('node:http');
 
@@ -38,9 +37,8 @@ const server = http.createServer(async (req, res) => {
     return;
   }
   const [status, value] = await handle(req);
-  const digest = createHash('sha256').update(req.headers['rondel-session'] ?? '').digest('hex').slice(0, 12); // the id is a secret
   res.writeHead(status, { 'Content-Type': 'application/json' });
-  res.end(JSON.stringify({ ...value, ID: digest, Instance: name, Member: member, PID: process.pid }));
+  res.end(JSON.stringify({ ...value, ID: req.headers['rondel-session'], Instance: name, Member: member, PID: process.pid }));
 });
 const { hostname, port } = new URL(`http://${listen}`);
 server.listen(Number(port), hostname);

@@ -48,5 +48,4 @@ if (empty($_SERVER['HTTP_RONDEL_SESSION'])) {
 }
 http_response_code($status);
 header('Content-Type: application/json');
-$digest = substr(hash('sha256', $_SERVER['HTTP_RONDEL_SESSION'] ?? ''), 0, 12); // the id is a secret
-echo json_encode(['ID' => $digest, 'Instance' => $name, 'Member' => $member, 'PID' => getmypid()] + $value);
+echo json_encode(['ID' => $_SERVER['HTTP_RONDEL_SESSION'] ?? '', 'Instance' => $name, 'Member' => $member, 'PID' => getmypid()] + $value);

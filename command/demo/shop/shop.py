@@ -1,5 +1,5 @@
 """The demo's shop: python3 shop.py HOST:PORT NAME MEMBER URL..."""
-import hashlib, json, os, re, sys, urllib.error, urllib.request
+import json, os, re, sys, urllib.error, urllib.request
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 LISTEN, NAME, MEMBER, *AGENTS = sys.argv[1:]
@@ -44,8 +44,7 @@ class Shop(BaseHTTPRequestHandler):
     do_POST = do_GET
 
     def respond(self, status, value):
-        digest = hashlib.sha256(self.headers.get("Rondel-Session", "").encode()).hexdigest()[:12]  # the id is a secret
-        value |= {"ID": digest, "Instance": NAME, "Member": MEMBER, "PID": os.getpid()}
+        value |= {"ID": self.headers.get("Rondel-Session", ""), "Instance": NAME, "Member": MEMBER, "PID": os.getpid()}
         self.send(status, "application/json", json.dumps(value).encode())
 
     def send(self, status, kind, body):

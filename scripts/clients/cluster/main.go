@@ -100,6 +100,8 @@ Then it reads commands from standard input, one a line:
   kill m1    ends the agent as if its machine had failed
   stop m1    ends it as an operator does
   start m1   starts it again
+  freeze m1  stops its process without ending it, and responds at once
+  thaw m1    lets that process continue
 
 It responds to each with "ok" or "error: ...", when the other agents have all sessions and
 their copies again. If the agents that run are no majority, it does not wait for that. At the
@@ -160,7 +162,7 @@ func do(ctx context.Context, c agents.Cluster, line string) error {
 	action, name, _ := strings.Cut(strings.TrimSpace(line), " ")
 	a := c.Find(strings.TrimSpace(name))
 	if a == nil {
-		return fmt.Errorf("no agent is named %q; commands are kill, stop and start with a name, as in: kill m1", name)
+		return fmt.Errorf("no agent is named %q; a command needs a name, as in: kill m1", name)
 	}
 	stopping, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -175,8 +177,12 @@ func do(ctx context.Context, c agents.Cluster, line string) error {
 			return fmt.Errorf("%s runs", name)
 		}
 		err = a.Start()
+	case "freeze":
+		return syscall.Kill(a.Run.Pid, syscall.SIGSTOP)
+	case "thaw":
+		err = syscall.Kill(a.Run.Pid, syscall.SIGCONT)
 	default:
-		err = fmt.Errorf("unknown command %q: use kill, stop or start", action)
+		err = fmt.Errorf("unknown command %q: use kill, stop, start, freeze or thaw", action)
 	}
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -20,8 +21,11 @@ import (
 
 const (
 	maxCookies  = 100 // that are read of a text
+	maxIDs      = 4   // that are looked for among them
 	maxKeyNames = 8   // that are looked for in each database
 	maxFound    = 20  // sessions of a user
+
+	listTime = 4 * time.Second // for the members to list those
 
 	whatToPaste = "paste a session's id, the Cookie header of one of its requests, a whole Redis key, or a user's name"
 )
@@ -89,24 +93,24 @@ func those(all []candidate, states ...string) []candidate {
 }
 
 // search returns the living sessions that a text names, or else one that it may have named. Anybody may look for an id
-// that is in the text. All other names could be guessed, and need an operator.
+// that is in the text. All other names could be guessed, so nothing depends on them before the client is an operator.
 func (s *Server) search(r *request, text string) ([]candidate, error) {
 	ctx := r.Context()
 	ids, cookies := readPasted(text)
-	all := s.inspect(ctx, ids)
+	all := s.candidates(ids)
+	all = s.inspect(ctx, all[:min(len(all), maxIDs)])
 	if living := those(all, "owner", "copy"); len(living) > 0 {
 		return living, nil
 	}
-	names := s.o.Catalog.KeyNames(ctx, cookies)
-	if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(ids, session.ID(name)) }); len(names) == 0 && len(all) > 0 {
-		return all[:1], nil
-	}
-	var refusal *api.Error
-	if errors.As(s.authorize(r, token.Operator), &refusal) {
+	if refusal, ok := errors.AsType[*api.Error](s.authorize(r, token.Operator)); ok {
+		if len(all) > 0 && len(cookies) <= 1 { // otherwise another cookie may name the session
+			return all, nil
+		}
 		refusal.Message = "this is not the id of a living session, and only an operator may look for a Redis key, an application's cookie or a user's name; " + refusal.Message
 		return nil, refusal
 	}
-	keys := s.inspect(ctx, idsOfKeys(append([]string{text, unquote(text)}, names...)))
+	names := s.o.Catalog.KeyNames(ctx, cookies)
+	keys := s.inspect(ctx, s.candidates(idsOfKeys(append([]string{text, unquote(text)}, names...))))
 	if living := those(keys, "owner", "copy"); len(living) > 0 {
 		return living, nil
 	}
@@ -120,15 +124,17 @@ func (s *Server) search(r *request, text string) ([]candidate, error) {
 func (s *Server) searchUser(ctx context.Context, name string) ([]candidate, error) {
 	var ids []session.ID
 	if name != "" { // which would select all
-		listed, err := s.o.Sessions.List(ctx, session.Filter{Principal: name, Limit: maxFound})
+		listing, cancel := context.WithTimeout(ctx, listTime)
+		defer cancel()
+		listed, err := s.o.Sessions.List(listing, session.Filter{Principal: name, Limit: maxFound})
 		if err != nil {
-			return nil, err
+			return nil, failure(http.StatusServiceUnavailable, api.CodeUnavailable, "no session was found, but some members do not respond; try again: %v", err)
 		}
 		for _, one := range listed {
 			ids = append(ids, one.ID)
 		}
 	}
-	if found := s.inspect(ctx, ids); len(found) > 0 {
+	if found := s.inspect(ctx, s.candidates(ids)); len(found) > 0 {
 		return found, nil
 	}
 	return nil, failure(http.StatusNotFound, api.CodeNotFound, "no session was found by this text: %s", whatToPaste)
@@ -149,17 +155,22 @@ func idsOfKeys(names []string) (ids []session.ID) {
 	return ids
 }
 
-// inspect asks the members what they hold of those ids that are valid.
-func (s *Server) inspect(ctx context.Context, ids []session.ID) (out []candidate) {
+// candidates returns those of some ids that are valid, each once.
+func (s *Server) candidates(ids []session.ID) (out []candidate) {
 	for n, id := range ids {
 		if slot, err := s.o.Ring.Locate(string(id)); err == nil && !slices.Contains(ids[:n], id) {
 			out = append(out, candidate{id: id, slot: slot})
 		}
 	}
+	return out
+}
+
+// inspect adds to each candidate what the members hold of it.
+func (s *Server) inspect(ctx context.Context, all []candidate) []candidate {
 	var asking sync.WaitGroup
-	for n := range out {
-		asking.Go(func() { out[n].owner, out[n].copies = s.o.Sessions.Copies(ctx, out[n].id) })
+	for n := range all {
+		asking.Go(func() { all[n].owner, all[n].copies = s.o.Sessions.Copies(ctx, all[n].id) })
 	}
 	asking.Wait()
-	return out
+	return all
 }

@@ -128,9 +128,17 @@ func Addr(c api.ServiceCheck, instance string) string {
 }
 
 // run checks once. It returns the reason why the instance is healthy, or an error.
-func (p probe) run(parent context.Context) (string, error) {
-	end := time.Now().Add(p.Timeout.Std())
-	ctx, cancel := context.WithDeadline(parent, end)
+func (p probe) run(ctx context.Context) (string, error) {
+	began := time.Now()
+	why, err := p.try(ctx)
+	if err != nil && time.Since(began) > p.Timeout.Std()+time.Second { // the agent has been paused, which says nothing about the instance
+		return p.try(ctx)
+	}
+	return why, err
+}
+
+func (p probe) try(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.Timeout.Std())
 	defer cancel()
 	var why string
 	var err error
@@ -140,9 +148,6 @@ func (p probe) run(parent context.Context) (string, error) {
 		why, err = p.probeHTTP(ctx)
 	}
 	if err != nil && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)) {
-		if time.Since(end) > time.Second { // the agent has been paused, which says nothing about the instance
-			return p.run(parent)
-		}
 		err = fmt.Errorf("no response within %v", p.Timeout)
 	}
 	return why, err

@@ -142,7 +142,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 		},
 		"a member's part is not counted": {
 			func(s *State) { s.Sessions, s.IsCounted = 0, false },
-			"passing: All is well. 3 machines, 1,237 requests per second.", "", "",
+			"passing: The sessions and their copies are being counted. 3 machines, 1,237 requests per second.", "", "",
 		},
 		"one of two instances on a machine fails": {
 			func(s *State) {

@@ -97,7 +97,7 @@ func (s *State) wellBeing(copies string) api.Summary {
 		sessions := either(s.knowsSessions(), count(s.Sessions, "session")+", ", "")
 		return api.Summary{Level: passing, Headline: "One machine holds all sessions", Detail: "A second one would keep them if it fails. " + sessions + traffic}
 	}
-	return api.Summary{Level: passing, Headline: either(copies == "", "All is well", copies), Detail: count(alive, "machine") + ", " + traffic}
+	return api.Summary{Level: passing, Headline: either(copies == "", "The sessions and their copies are being counted", copies), Detail: count(alive, "machine") + ", " + traffic}
 }
 
 // copies says whether the sessions have their copies, or returns "" if that is not known.
@@ -111,7 +111,7 @@ func (s *State) copies(left time.Duration) string {
 	case !s.knowsSessions():
 		return ""
 	case len(s.Ring.Missing) > 1: // a session may lack two
-		return count(missing, "replica") + " are still missing" + end
+		return count(missing, "replica") + either(missing == 1, " is", " are") + " still missing" + end
 	case missing > 0:
 		return fmt.Sprintf("%s still %s a copy%s", count(missing, "session"), either(missing == 1, "lacks", "lack"), end)
 	case s.Sessions == 0 && len(s.withStatus("failed"))+len(s.Warnings) > 0:

@@ -71,7 +71,7 @@ func (p *Page) URL() string { return "http://" + p.listener.Addr().String() + p.
 type socketKey struct{}
 
 // toAgent addresses a request to an agent that serves, or else to one that runs. The page's path serves as a token:
-// whoever knows it may kill the machines anyway, and reaches the agent as an operator.
+// whoever knows it reaches the agent as an operator. Scripts of the shop can read it.
 func (p *Page) toAgent(r *httputil.ProxyRequest) {
 	agents := p.machines.Agents()
 	i, ok := p.machines.Front.Serving()

@@ -56,13 +56,13 @@ function decode(name) {
   }
 }
 
-function view(path, searches) {
+function view(path, search) {
   const [, kind, name] = path.match(/^#\/(\w*)\/?(.*)$/) || ['', '', ''];
   switch (kind) {
     case 'members': return !name ? html`<h1>Members</h1><${Members} all/>` : html`<${Member} key=${name} name=${decode(name)}/>`;
     case 'services': return html`<h1>Services</h1><${Services} full/>`;
     case 'events': return html`<h1>What happened</h1><${Events}/>`;
-    case 'sessions': return html`<${Session} key="${searches} ${name}" text=${decode(name)}/>`;
+    case 'sessions': return html`<${Session} key="${search.count} ${name}" text=${decode(name) || search.text}/>`;
     default: return html`<${Overview}/>`;
   }
 }
@@ -78,14 +78,14 @@ function App() {
     return () => removeEventListener('hashchange', follow);
   }, []);
   useEffect(() => onChange(() => update(n => n + 1)), []);
-  const [searches, count] = useState(0);
+  const [search, setSearch] = useState({ count: 0, text: '' });
   const find = event => {
     event.preventDefault();
     const text = new FormData(event.target).get('session').trim();
     if (!text) return;
-    location.hash = `#/sessions/${encodeURIComponent(text)}`;
+    history.pushState(null, '', '#/sessions'); // the text may have other cookies, which must not stay in the browser's history
     setPath(location.hash);
-    count(searches + 1);
+    setSearch({ count: search.count + 1, text });
   };
   const kind = path.match(/^#\/(\w*)/)?.[1] || '';
   return html`
@@ -95,7 +95,7 @@ function App() {
       <form role="search" onSubmit=${find}><input type="search" name="session" placeholder="Find a session: id, cookie, key or user" aria-label="Find a session: id, cookie, key or user" autocomplete="off" spellcheck="false"/></form>
     </header>
     ${cluster.lost && cluster.ready && html`<p class="lost" role="alert">The agent at ${location.host} stopped responding <${Ago} since=${cluster.lost}/>. What you see is from before. Looking for another agent …</p>`}
-    <main>${cluster.ready ? view(path, searches) : html`<p class="quiet" role="status">${cluster.error ? cluster.error.message : 'Asking the agent …'}</p>`}</main>`;
+    <main>${cluster.ready ? view(path, search) : html`<p class="quiet" role="status">${cluster.error ? cluster.error.message : 'Asking the agent …'}</p>`}</main>`;
 }
 
 render(html`<${App}/>`, document.getElementById('page'));

@@ -109,9 +109,11 @@ async function read(signal) {
   changed();
 }
 
-// An agent sends at least a comment each second. Reading the state of a large cluster may take longer.
+// An agent sends at least a comment each second. Reading the state of a large cluster may take longer, and gets
+// more time with each try.
 const longestSilence = 2500;
-const longestRead = 4000;
+const firstRead = 4000;
+let reads = 0;
 
 // follow applies events until the stream ends.
 async function follow() {
@@ -123,7 +125,8 @@ async function follow() {
   try {
     const { body } = await within(longestSilence, request('GET', '/v1/event/stream', undefined, abort.signal));
     const stream = body.pipeThrough(new TextDecoderStream()).getReader();
-    await within(longestRead, read(abort.signal));
+    await within(firstRead * ++reads, read(abort.signal));
+    reads = 0;
     for (let text = ''; ;) {
       const { done, value } = await within(longestSilence, stream.read());
       if (done) return;

@@ -17,7 +17,8 @@ function useSession(text, tries) {
     let isShown = true;
     const show = next => isShown && setState(next);
     (async () => {
-      const first = await explain(text);
+      const first = await explain(text || '.');
+      if (isShown) history.replaceState(null, '', `#/sessions/${encodeURIComponent(first.ID)}`);
       show({ session: first });
       for (await pause(askEvery); isShown; await pause(askEvery)) {
         show(await explain(first.ID).then(now => ({ session: { ...now, Others: first.Others } }), error => ({ error })));

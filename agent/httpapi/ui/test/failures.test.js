@@ -83,7 +83,7 @@ describe('a cluster of four', () => {
   }
 
   before(async () => {
-    shop = createServer(logIn).listen(0, '0.0.0.0');
+    shop = createServer(logIn).listen(0, '0.0.0.0'); // each agent has its own address
     await once(shop, 'listening');
     cluster = spawn(`${bin}/test-cluster`, ['-agents=4', `-service=shop:${shop.address().port}`], { stdio: ['pipe', 'pipe', 'inherit'] });
     responses = createInterface({ input: cluster.stdout })[Symbol.asyncIterator]();
@@ -119,7 +119,7 @@ describe('a cluster of four', () => {
         }
       }
       t.diagnostic(`the page has left its agent after ${left} ms`);
-      assert.ok(Math.min(...left) < 5000, `${left} ms`); // other programs may keep the machine busy
+      assert.ok(left.filter(ms => ms >= 5000).length <= 1, `${left} ms`); // other programs may keep the machine busy
     });
   }
 

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -26,7 +27,7 @@ func (s *Server) sessionExplain(r *request) (any, error) {
 	first := found[0]
 	out := api.SessionExplanation{
 		ID: first.id.Text(), Slot: int(first.slot), Owner: first.owner, Copies: list(first.copies),
-		Last: s.o.Catalog.LastRequest(r.Context(), string(first.id)), Moves: s.moves.of(first.slot),
+		Last: s.o.Catalog.LastRequest(r.Context(), string(cmp.Or(first.proxyID, first.id))), Moves: s.moves.of(first.slot),
 	}
 	for _, other := range found[1:] {
 		out.Others = append(out.Others, other.id.Text())

@@ -83,6 +83,8 @@ type candidate struct {
 	slot   ring.Slot
 	owner  string
 	copies []api.SessionCopy
+
+	proxyID session.ID // by which the proxy knows the user of a key
 }
 
 // those returns the candidates of which a member reports one of some states.
@@ -106,12 +108,15 @@ func (s *Server) search(r *request, text string) ([]candidate, error) {
 		if len(all) > 0 && len(cookies) <= 1 { // otherwise another cookie may name the session
 			return all, nil
 		}
-		refusal.Message = "this is not the id of a living session, and only an operator may look for a Redis key, an application's cookie or a user's name; " + refusal.Message
+		refusal.Message = "only an operator may look for an application's cookie, a Redis key or a user's name; " + refusal.Message
 		return nil, refusal
 	}
 	names := s.o.Catalog.KeyNames(ctx, cookies)
 	keys := s.inspect(ctx, s.candidates(idsOfKeys(append([]string{text, unquote(text)}, names...))))
 	if living := those(keys, "owner", "copy"); len(living) > 0 {
+		if len(all) > 0 {
+			living[0].proxyID = all[0].id
+		}
 		return living, nil
 	}
 	if gone := append(those(keys, "ended"), all...); len(gone) > 0 {

@@ -92,6 +92,7 @@ func (s *Server) eventStream(r *request) (any, error) {
 	changes.Sessions(s.sessionCounts())
 	changes.Copies(s.o.Ring.Missing())
 	changes.Overview(s.overview.Latest(0))
+	leader := s.o.Ring.Leader()
 	stream := eventstream.Start(r.w, "text/event-stream")
 	counts := time.NewTicker(countEvery)
 	defer counts.Stop()
@@ -111,6 +112,9 @@ func (s *Server) eventStream(r *request) (any, error) {
 			events = changes.Services(s.services())
 		case <-counts.C:
 			events = slices.Concat(changes.Members(s.members()), changes.Sessions(s.sessionCounts()), changes.Copies(s.o.Ring.Missing()), changes.Overview(s.overview.Latest(changes.Seen)))
+			if now := s.o.Ring.Leader(); now != leader { // no table says that there is none
+				leader, events = now, append(events, eventstream.Event("ring", s.ringInfo()))
+			}
 		case <-keepAlive.C:
 			open = stream.Send([]byte(": keep-alive\n\n"))
 		case <-ctx.Done():

@@ -16,7 +16,7 @@ func Explain(s *api.SessionExplanation) {
 		case c.State == "ended" && c.Member == s.Owner:
 			s.Summary = "The session has ended"
 		case c.State == "missing" && c.Member == s.Owner && s.Last != nil:
-			s.Summary = "The proxy knows this user, but the application has written nothing to the session"
+			s.Summary = "The proxy knows this user, but the application has written nothing to the session; if it has its own cookie, paste the whole Cookie header"
 		case c.State == "missing" && c.Member == s.Owner:
 			s.Summary = "There is no session with this id; if the application uses Redis, paste its whole key"
 		case c.State == "silent" && c.Member == s.Owner:

@@ -50,7 +50,6 @@ type Recorder struct {
 	changes uint64 // events that were added or continued
 	end     time.Time
 	history map[string]api.MemberHistory
-	missing shortage
 	began   beginnings
 }
 
@@ -69,9 +68,8 @@ func (r *Recorder) Observe(now time.Time, s State) {
 	for _, e := range eventsBetween(last, &s) {
 		r.add(now, e)
 	}
-	r.missing.update(now, s.Ring.Missing)
 	r.began = r.began.update(&s, now)
-	r.summary = summarize(&s, r.missing.left(now), r.began)
+	r.summary = summarize(&s, r.began)
 	if now.Sub(r.end) >= step-step/10 {
 		r.sample(now, &s)
 	}
@@ -218,31 +216,4 @@ func (r *Recorder) since(after uint64, last int) (api.Overview, uint64) {
 		out.History.Members[name] = api.MemberHistory{Requests: tail(h.Requests), Errors: tail(h.Errors), Time: tail(h.Time), CPU: tail(h.CPU), Sessions: tail(h.Sessions)}
 	}
 	return out, r.changes
-}
-
-// shortage measures how fast missing copies are made again.
-type shortage struct {
-	sessions, most int
-	since          time.Time // when there were most
-}
-
-func (s *shortage) update(now time.Time, missing []api.MissingCopies) {
-	s.sessions = 0
-	for _, m := range missing {
-		s.sessions += m.Sessions
-	}
-	if s.sessions == 0 {
-		s.most = 0
-	} else if s.sessions >= s.most {
-		s.most, s.since = s.sessions, now
-	}
-}
-
-// left estimates how long it will take until no copy is missing; 0: that is not known.
-func (s *shortage) left(now time.Time) time.Duration {
-	made := s.most - s.sessions
-	if made <= 0 || s.sessions == 0 {
-		return 0
-	}
-	return time.Duration(float64(now.Sub(s.since)) / float64(made) * float64(s.sessions))
 }

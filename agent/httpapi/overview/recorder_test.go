@@ -293,18 +293,6 @@ func TestRecorder_history(t *testing.T) {
 	}
 }
 
-func TestShortage_left(t *testing.T) {
-	t.Parallel()
-	now := time.Now()
-	var s shortage
-	for i, sessions := range []int{1000, 900, 800} {
-		s.update(now.Add(time.Duration(i)*time.Second), []api.MissingCopies{{Sessions: sessions}})
-	}
-	if got := s.left(now.Add(2 * time.Second)); got != 8*time.Second {
-		t.Errorf("%v", got)
-	}
-}
-
 func TestErrorEvents_pagesReturnOnlyAtAnAgentThatServes(t *testing.T) {
 	t.Parallel()
 	failing := &State{Verdict: verdict.Verdict{{Check: verdict.Requests, Text: "the site is down"}}}

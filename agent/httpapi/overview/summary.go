@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/status/verdict"
@@ -18,8 +17,8 @@ const (
 )
 
 // summarize says what matters most now. Its warnings have what that leaves out.
-func summarize(s *State, left time.Duration, began beginnings) api.Summary {
-	out := headline(s, left, began)
+func summarize(s *State, began beginnings) api.Summary {
+	out := headline(s, began)
 	said := strings.ToLower(out.Headline + ". " + out.Detail)
 	warn := func(text string, keys ...string) {
 		out.Warnings, out.WarningsSince = append(out.Warnings, text), append(out.WarningsSince, began.of(keys...))
@@ -44,7 +43,7 @@ func summarize(s *State, left time.Duration, began beginnings) api.Summary {
 	return out
 }
 
-func headline(s *State, left time.Duration, began beginnings) api.Summary {
+func headline(s *State, began beginnings) api.Summary {
 	var worst verdict.Finding
 	if len(s.Verdict) > 0 {
 		worst = s.Verdict[0]
@@ -53,7 +52,7 @@ func headline(s *State, left time.Duration, began beginnings) api.Summary {
 		detail = slices.DeleteFunc(detail, func(text string) bool { return text == "" })
 		return api.Summary{Level: warning, Headline: headline, Since: began.of(keys...), Detail: strings.Join(detail, " ")}
 	}
-	failed, unhealthy, copies := s.withStatus("failed"), s.unhealthy(), s.copies(left)
+	failed, unhealthy, copies := s.withStatus("failed"), s.unhealthy(), s.copies()
 	switch {
 	case worst.IsCritical():
 		return s.announce(worst, critical, began)
@@ -101,19 +100,18 @@ func (s *State) wellBeing(copies string) api.Summary {
 }
 
 // copies says whether the sessions have their copies, or returns "" if that is not known.
-func (s *State) copies(left time.Duration) string {
+func (s *State) copies() string {
 	missing := 0
 	for _, m := range s.Ring.Missing {
 		missing += m.Sessions
 	}
-	end := either(left > 0, ", for about "+seconds(left), "")
 	switch {
 	case !s.knowsSessions():
 		return ""
 	case len(s.Ring.Missing) > 1: // a session may lack two
-		return count(missing, "replica") + either(missing == 1, " is", " are") + " still missing" + end
+		return count(missing, "replica") + either(missing == 1, " is", " are") + " still missing"
 	case missing > 0:
-		return fmt.Sprintf("%s still %s a copy%s", count(missing, "session"), either(missing == 1, "lacks", "lack"), end)
+		return fmt.Sprintf("%s still %s a copy", count(missing, "session"), either(missing == 1, "lacks", "lack"))
 	case s.Sessions == 0 && len(s.withStatus("failed"))+len(s.Warnings) > 0:
 		return "There are no sessions"
 	case s.Sessions == 0:

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
@@ -244,13 +243,6 @@ func count(n int, noun string) string {
 		digits = digits[:i] + "," + digits[i:]
 	}
 	return digits + " " + noun + either(n == 1, "", "s")
-}
-
-func seconds(d time.Duration) string {
-	if d > 90*time.Second {
-		return count(int(d.Minutes()+0.5), "minute")
-	}
-	return count(max(1, int(d.Seconds()+0.5)), "second")
 }
 
 func because(reason string) string {

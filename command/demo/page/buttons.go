@@ -21,7 +21,7 @@ const checkTimeout = 15 * time.Second
 var (
 	errNoMachine   = errors.New("name a machine")
 	errChecking    = errors.New("the last visitors are still on their way")
-	errDead        = errors.New("this needs all three machines: start the dead one first")
+	errDead        = errors.New("this needs all three machines and their shops: start what is dead first")
 	errSilent      = errors.New("this needs all three machines, and one of them does not respond")
 	errInterrupted = errors.New("a machine was killed or started meanwhile: try again")
 )

@@ -130,13 +130,14 @@ func protect(next http.Handler) http.Handler {
 
 type machine struct {
 	Agent, Shop string
-	Alive       bool
+	Alive       bool // both are
+	HasAgent    bool
 }
 
 func (p *Page) list() (out []machine) {
 	shops := p.machines.Shops()
 	for i, a := range p.machines.Agents() {
-		out = append(out, machine{Agent: a.Name, Shop: shops[i].Name, Alive: a.Alive() && shops[i].Alive()})
+		out = append(out, machine{Agent: a.Name, Shop: shops[i].Name, Alive: a.Alive() && shops[i].Alive(), HasAgent: a.Alive()})
 	}
 	return out
 }

@@ -57,7 +57,7 @@ export function Ring() {
       aria-label="${m.Name}: ${m.Slots} slots, ${m.gone ? absence(m.Name) : m.State}"
       onMouseEnter=${() => choose(m.Name)} onMouseLeave=${() => choose(null)} onFocus=${() => choose(m.Name)} onBlur=${() => choose(null)}>
       <path d=${arc(m.from + gap, m.to - gap, 102, 126)} fill=${m.gone ? 'url(#hatch)' : colour(m.Name)}/>
-      ${pieces(m.ServedBy, m.from + gap, m.to - gap).filter(p => p.name !== m.Name).map(p => html`<path key=${p.name} d=${arc(p.from, p.to, 107, 121)} fill=${colour(p.name)} stroke="var(--ground)"/>`)}
+      ${pieces(m.ServedBy, m.from + gap, m.to - gap).filter(p => p.name !== m.Name && !isGone({ Name: p.name })).map(p => html`<path key=${p.name} d=${arc(p.from, p.to, 107, 121)} fill=${colour(p.name)} stroke="var(--ground)"/>`)}
       ${pieces(m.HoldsFor, m.from + gap, m.to - gap).map(p => html`<path key=${p.name} class="copy ${chosen === p.name ? 'lit' : ''}" d=${arc(p.from, p.to, 91, 96)} fill=${colour(p.name)}/>`)}
     </a>`)}
     ${labelled && shares.map(m => {

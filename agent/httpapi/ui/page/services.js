@@ -7,6 +7,7 @@ import { Dot, plural, rate, time } from './parts.js';
 // Instances of a large service are listed on the first page only if there is something to say.
 const few = 12;
 
+const hasLeft = i => i.Orphaned && !cluster.members.some(m => m.Name === i.Member);
 const onGone = i => !cluster.members.some(m => m.Name === i.Member && !isGone(m));
 
 function level(i) {
@@ -44,7 +45,7 @@ const left = (i, figure, noun) => async (_, seconds) => {
 const evened = service => async (_, seconds) => {
   const { Even, Clients, Instances } = await (await request('PUT', `${balanceOf(service)}${seconds > 30 ? '?all' : ''}`)).json();
   const surplus = Instances.reduce((sum, i) => sum + Math.max(0, i.Clients - Math.round(i.Share * Clients)), 0);
-  return { left: Even ? 0 : Math.max(1, surplus), text: `Some instances have had ${plural(surplus, 'user')} too many in the last two minutes. Each moves with its next request, until you close this.` };
+  return { left: Even ? 0 : Math.max(1, surplus), text: `Some instances have had ${plural(surplus, 'user')} too many in the last two minutes. Idle ones move first, and after 30 seconds active ones too, until you close this.` };
 };
 
 function Weight({ i }) {
@@ -103,12 +104,12 @@ export function Service({ service, full }) {
     const now = balance?.Instances.find(same(i));
     return now ? `${now.InFlight} in flight` : '';
   };
-  const all = service.Instances.toSorted(byName('Member'));
+  const all = service.Instances.filter(i => !hasLeft(i)).toSorted(byName('Member'));
   const shown = full || all.length <= few ? all : all.filter(i => level(i) !== 'passing' || why(i)).slice(0, few);
-  const others = service.Instances.length - shown.length;
+  const others = all.length - shown.length;
   const well = all.filter(i => i.Health === 'passing' && !i.Maintenance && !i.Errors && !onGone(i)).length;
   return html`<section>
-    <h2>${routes(service)}${service.Name} <span class="quiet">${well} of ${plural(service.Instances.length, 'instance')} healthy</span></h2>
+    <h2>${routes(service)}${service.Name} <span class="quiet">${well} of ${plural(all.length, 'instance')} healthy</span></h2>
     <table class="rows">
       <thead class="hidden"><tr><th>Member</th><th>Traffic</th><th>per s</th><th>State</th>${full && html`<th>Address</th><th>Weight</th><th>In flight</th><th>Actions</th>`}</tr></thead>
       <tbody>${shown.map(i => {

@@ -40,7 +40,7 @@ export function Session({ text }) {
   };
   if (needsToken(error)) {
     return html`<h1>Session</h1>
-      <p role="alert">Paste a session's id or the Cookie header with it. To look for an application's cookie, a Redis key or a user's name, you need a valid token of an operator.</p>
+      <p role="alert">To look for an application's cookie, a Redis key or a user's name, you need a valid token of an operator.</p>
       <form onSubmit=${tryAgain}><${Token}/><p class="buttons"><button>Show the session</button></p></form>`;
   }
   if (error) return html`<h1>Session</h1><p role="alert">${withCode(error.message.replace(/^./, first => first.toUpperCase()))}</p>`;

@@ -236,15 +236,25 @@ describe('the demo', () => {
     }
   });
 
+  test('a dead shop is not a dead machine', async () => {
+    process.kill(pids[2][1], 'SIGKILL');
+    await shows('The shop on machine 2 is dead. The thing in your cart');
+    await shows('have copies', '#where');
+    await press('Start it again');
+    await shows('All machines are back');
+    await headline('The only session');
+    page.headlines.splice(0);
+  });
+
   test('kill each machine', async () => {
     for (const machine of [1, 2, 3]) {
       await order('kill', machine);
       await shows(`Machine ${machine} is dead. The thing in your cart is still there`);
       await headline(`agent-${machine} stopped responding`);
       await press('100 new visitors');
-      await shows('start the dead one first', '#result');
+      await shows('start what is dead first', '#result');
       await press('Start it again');
-      await shows('The machine is back');
+      await shows('All machines are back');
       await headline('The only session');
       checkHeadlines(page, 1, `agent-${machine}`);
     }
@@ -268,6 +278,9 @@ describe('the demo', () => {
     await press('Kill this machine');
     await shows(/Machines \d and \d are dead/);
     await shows('no other machine has a copy', '#where');
+    await pane.getByRole('link', { name: 'Cluster' }).click();
+    await headline('The cluster has no leader');
+    await pane.locator('.ring').getByText('leader').waitFor({ state: 'detached' });
     const served = (await page.locator('#where').textContent()).match(/Machine (\d)/)[1];
     await shop.locator('#where').getByText(`agent-${served}`).waitFor();
     await press('Kill this machine');

@@ -51,6 +51,8 @@ type Sessions interface {
 	Withhold(on bool) // adds or takes back a reason not to serve alone
 	DiskProblem() string
 	Now() time.Duration // of a clock that never goes back
+	MachineTime() time.Time
+	PeerClock(id member.ID, ahead time.Duration)
 }
 
 // Options are what a Cluster is built from.
@@ -112,6 +114,7 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 		},
 		Bind: cfg.Network.Gossip, Advertise: cfg.Network.Advertise, Network: o.Gossip,
 		Keyring: o.Keyring.Keyring, DataDir: cfg.Node.DataDir, Log: o.Log, OnEvent: c.onMember, OnRecord: c.setRecord,
+		Clock: o.Sessions.MachineTime, OnClock: o.Sessions.PeerClock,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%w (%s, or another address with bind)", err, cfg.PortAdvice("ports.gossip"))

@@ -129,6 +129,8 @@ func (e *engine) MintBeside(id session.ID) (session.ID, error) {
 
 func (e *engine) Drops(context.Context) string { return "none" }
 
+func (e *engine) WallTime() time.Time { return time.Now() }
+
 func (e *engine) Copies(context.Context, session.ID) (string, []api.SessionCopy) {
 	return "m1", []api.SessionCopy{{Member: "m1", State: "owner", Version: 2}, {Member: "m2", State: "copy", Version: 2}}
 }

@@ -34,6 +34,8 @@ type Sessions interface {
 	// What is sent to other agents may wait until Flush.
 	Start(req *session.Request, w session.Waiter)
 	Flush()
+	// WallTime returns the cluster's time, for the dates of sessions.
+	WallTime() time.Time
 	// Mint returns an id for a new session in a slot that this agent selects.
 	// It wraps ErrUnavailable while there is no table.
 	Mint() (session.ID, error)

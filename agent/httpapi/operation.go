@@ -122,7 +122,7 @@ func methodName(b []byte) string {
 // Answered implements session.Waiter.
 func (x *exchange) Answered(resp *session.Response) {
 	defer contain.Panic(contain.API, x.conn.Abort)
-	x.reply(x.response.fill(&x.parameters, x.req, resp))
+	x.reply(x.response.fill(&x.parameters, x.req, resp, x.s.o.Sessions.WallTime))
 }
 
 // reply sends the response, or an error instead.
@@ -162,7 +162,7 @@ func (o operation) serveUpTo(s *Server, r *request, maxBody int) error {
 	s.start(req, answered)
 	s.Flush()
 	var out response
-	if err := out.fill(&r.parameters, req, <-answered); err != nil {
+	if err := out.fill(&r.parameters, req, <-answered, s.o.Sessions.WallTime); err != nil {
 		return err
 	}
 	out.write(r.w, r.method)

@@ -50,13 +50,13 @@ func (r *response) setJSON(p *parameters, status int, text []byte) {
 
 // fill sets the response to that of the session engine. It returns the error of an
 // operation that was not done.
-func (r *response) fill(p *parameters, req *session.Request, resp *session.Response) error {
+func (r *response) fill(p *parameters, req *session.Request, resp *session.Response, now func() time.Time) error {
 	if resp == nil || resp.Status != session.OK || req.Kind == session.Get && resp.Record == nil || req.Kind == session.GetAttr && resp.Attr == nil {
 		return engineError(resp)
 	}
 	switch req.Kind {
 	case session.Get:
-		v := viewOf(resp, time.Now())
+		v := viewOf(resp, now())
 		r.setVersion(v.version)
 		if p.have.has(v.version) {
 			r.status, r.body = http.StatusNotModified, r.body[:0]
@@ -71,7 +71,7 @@ func (r *response) fill(p *parameters, req *session.Request, resp *session.Respo
 		}
 		r.setAttribute(resp.Attr, req.ID.IsKey())
 	case session.Create:
-		v := viewOfCreated(req, resp)
+		v := viewOfCreated(req, resp, now())
 		r.setVersion(v.version)
 		r.setField("Location", "/v1/sessions/"+string(v.id))
 		r.setJSON(p, http.StatusCreated, v.appendJSON(r.body[:0]))

@@ -91,7 +91,7 @@ func (s *Server) sessionImport(p *parameters) (*session.Request, error) {
 			return nil, err
 		}
 	}
-	now := time.Now()
+	now := s.o.Sessions.WallTime()
 	req.Saved.Created, req.Saved.Age = created.UnixMilli(), max(0, now.Sub(created))
 	req.Saved.Left = min(expires.Sub(now), req.MaxAge-req.Saved.Age)
 	if session.MarksNoExpiry(req.ID, req.TTL) {

@@ -45,7 +45,8 @@ func FuzzImport_key(f *testing.F) {
 			id: session.KeyID(1, []byte(key)), version: session.Version{Ver: 1}, group: "hash", attrs: []*session.Attr{{Name: name, Value: value}},
 			created: time.Now(), expires: time.Now().Add(time.Hour), ttl: 2 * session.Forever, maxAge: time.Hour,
 		}
-		req, err := new(Server).sessionImport(&parameters{body: v.appendJSON(nil)})
+		s := &Server{o: Options{Sessions: newEngine()}}
+		req, err := s.sessionImport(&parameters{body: v.appendJSON(nil)})
 		if err != nil || req.ID != v.id || len(req.Attrs) != 1 || req.Attrs[0].Name != name || !bytes.Equal(req.Attrs[0].Value, value) {
 			t.Errorf("%s became %+v, %v", v.appendJSON(nil), req, err)
 		}

@@ -61,11 +61,11 @@ func shownTTL(ttl time.Duration) time.Duration {
 
 // viewOfCreated returns the session that a request has created. The response may be to
 // an earlier request with the same key: attributes and the like are the request's.
-func viewOfCreated(req *session.Request, resp *session.Response) view {
+func viewOfCreated(req *session.Request, resp *session.Response, now time.Time) view {
 	v := view{
 		id:        resp.ID,
 		version:   resp.Version,
-		created:   time.Now(),
+		created:   now,
 		ttl:       req.TTL,
 		maxAge:    req.MaxAge,
 		group:     req.Group,

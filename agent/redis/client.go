@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
@@ -236,7 +235,7 @@ func runClient(c *Conn, args [][]byte) {
 }
 
 func runTime(c *Conn, _ [][]byte) {
-	now := time.Now()
+	now := c.s.o.Sessions.WallTime()
 	c.add(func(out []byte) []byte {
 		out = resp.AppendBulk(resp.AppendArray(out, 2), strconv.FormatInt(now.Unix(), 10))
 		return resp.AppendBulk(out, strconv.Itoa(now.Nanosecond()/1000))

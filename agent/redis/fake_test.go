@@ -170,6 +170,7 @@ func (o *owner) renew(x *session.Lookup) bool {
 func (o *owner) CountFlushed()                {}
 func (o *owner) Drops(context.Context) string { return "none" }
 func (o *owner) Flush()                       {}
+func (o *owner) WallTime() time.Time          { return time.Now() }
 func (o *owner) Figures() engine.Figures      { return engine.Figures{Held: len(o.keys())} }
 func (o *owner) View() *engine.View {
 	return &engine.View{Table: &o.table, Self: ring.Incarnation{Num: 1}}

@@ -137,7 +137,7 @@ func (i *info) server() {
 	i.add("process_id", os.Getpid())
 	i.add("run_id", fmt.Sprintf("%x", s.o.Boot[:]))
 	i.add("tcp_port", address.Port())
-	i.add("server_time_usec", time.Now().UnixMicro())
+	i.add("server_time_usec", s.o.Sessions.WallTime().UnixMicro())
 	i.add("uptime_in_seconds", uptime)
 	i.add("uptime_in_days", uptime/(24*60*60))
 	i.add("rondel_member", s.o.Self)

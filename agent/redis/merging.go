@@ -151,7 +151,7 @@ func (m *mergedSet) merge(r *session.Response) {
 	case m.base.Expires.IsZero() || time.Until(m.base.Expires) > expiryMargin: // else it may just have expired
 		if merged, lost = merge.Deleted(m.base.Value, value); merged == nil {
 			p.verdict = verdict{certain: true, merged: true, lost: lost}
-			reply, _ := p.cmd.Run(key, p.args, time.Now(), nil)
+			reply, _ := p.cmd.Run(key, p.args, p.s.o.Sessions.WallTime(), nil)
 			p.Answered(&session.Response{Status: session.OK, Value: reply})
 			return
 		}

@@ -17,6 +17,7 @@ import (
 
 func (s *Server) newRunner() *eval.Runner {
 	return eval.New(eval.Options{
+		Now:      s.o.Sessions.WallTime,
 		Executor: cmp.Or(s.o.Executor, eval.NewExecutor()),
 		Together: s.together,
 		Admit:    s.admitScript,

@@ -130,12 +130,12 @@ func (s *Sessions) sweep(ctx context.Context) error {
 	}
 }
 
-// endedBefore returns the time before which a session has to have ended to be deleted. If this machine's
-// clock differs from those of most members, theirs count: it would delete living sessions.
-func (s *Sessions) endedBefore() time.Time { return time.Now().Add(s.Figures().Clock - s.tombstone) }
+// endedBefore returns the time before which a session has to have ended to be deleted.
+func (s *Sessions) endedBefore() time.Time { return s.WallTime().Add(-s.tombstone) }
 
 // listBackend lists the sessions in the store, without the agents' own records of locks and learned ids.
 func (s *Sessions) listBackend(ctx context.Context, f session.Filter) (all []session.Summary, err error) {
+	f.Now = s.WallTime()
 	for limit := f.Limit; ; {
 		found, err := s.Backend.List(ctx, f)
 		if err != nil {

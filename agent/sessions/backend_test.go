@@ -54,11 +54,10 @@ func TestEndedBefore_withAWrongClock(t *testing.T) {
 	}, hclog.NewNullLogger())
 	e.Adopt(table)
 	for _, other := range []member.Number{2, 3} {
-		m := table.Member(other)
-		e.PeerClock(m.ID, m.Boot, time.UnixMilli(1), -time.Hour)
+		e.PeerClock(table.Member(other).ID, -time.Hour)
 	}
 	s := &Sessions{Engine: e}
-	if before := s.endedBefore(); before.After(time.Now().Add(-time.Hour)) {
+	if before := s.endedBefore(); before.After(e.MachineTime().Add(-time.Hour)) {
 		t.Errorf("deletes sessions that ended before %v", before)
 	}
 }

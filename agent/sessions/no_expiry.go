@@ -17,7 +17,7 @@ func isKept(x *backend.Session) bool { return time.Until(x.Deadline) > session.F
 // keepKeys finds the keys without expiry that the store would sweep, and moves their deadlines. Release
 // d9758204 has stored them with session.max_age.
 func (s *Sessions) keepKeys(ctx context.Context) (failed error) {
-	for f := (session.Filter{Prefix: session.KeyPrefix, Limit: 1000}); ; {
+	for f := (session.Filter{Prefix: session.KeyPrefix, Limit: 1000, Now: s.WallTime()}); ; {
 		page, err := s.Backend.List(ctx, f)
 		if err != nil || len(page) == 0 {
 			return cmp.Or(err, failed)

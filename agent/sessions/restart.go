@@ -43,7 +43,7 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	path, size := s.Dir.Path(datadir.Saved), 0
 	s.cacheTable()
 	s.reserve.Claim(path)
-	err := saved.Write(path, m, func(b []byte, h ring.Slot) []byte {
+	err := saved.Write(path, m, s.WallTime(), func(b []byte, h ring.Slot) []byte {
 		b = appendSlot(b, h)
 		size += len(b)
 		return b
@@ -92,6 +92,6 @@ func (s *Sessions) loadSaved(r *saved.Reader) error {
 		}
 	}
 	err := r.Load(s.Load)
-	s.Restore(r.Manifest, r.Age())
+	s.Restore(r.Manifest, r.Date())
 	return err
 }

@@ -119,7 +119,6 @@ func (s *Sessions) Reload(cfg config.Runtime) { s.SetDefaults(defaults(cfg)) }
 func (s *Sessions) Requests() <-chan ring.Message { return s.requests }
 
 func (s *Sessions) receive(from wire.Hello, payloads [][]byte) {
-	s.PeerClock(from.ID, from.Boot, from.Wall, from.Offset)
 	if err := s.Receive(from.ID, from.Boot, payloads); err != nil {
 		s.log.Warn("message refused", "member", from.Name, "error", err)
 	}

@@ -73,7 +73,7 @@ func (s *Sessions) stepStop(others Others) (isSafe bool, err error) {
 	}
 	if s.stop.file == nil {
 		s.reserve.Claim(s.Dir.Path(datadir.Saved))
-		s.stop.file, err = saved.Begin(s.Dir.Path(datadir.Saved), restart.Manifest{Run: m.Run, Crashed: true, Logged: m.Logged, Behind: m.Behind})
+		s.stop.file, err = saved.Begin(s.Dir.Path(datadir.Saved), restart.Manifest{Run: m.Run, Crashed: true, Logged: m.Logged, Behind: m.Behind}, s.WallTime)
 		if err != nil {
 			return false, err
 		}
@@ -171,3 +171,6 @@ func (d disks) Append(upto uint64, records []byte) {
 		d.store.Append(upto, records)
 	}
 }
+
+// Rewrite implements engine.Disk.
+func (d disks) Rewrite() { d.store.Rewrite() }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/cluster"
+	"github.com/rondel-project/rondel/agent/status/verdict"
 )
 
 // warnFor is how long a warning stays after its cause.
@@ -41,15 +42,13 @@ func (all warnings) update(counts map[string]uint64, now time.Time) (out []catal
 	return out
 }
 
-// wrongClock is the error of a clock that operators should know of.
-const wrongClock = 5 * time.Second
-
 // clockWarning warns if this machine's clock differs from those of most members.
 func (s *Status) clockWarning() []catalog.MemberWarning {
-	if s.Sessions.Figures().Clock.Abs() < wrongClock {
+	problem := verdict.WrongClock(s.Sessions.Figures().Lead)
+	if problem == "" {
 		return nil
 	}
-	return []catalog.MemberWarning{{Text: "A clock differs from those of most members: synchronize it with `timedatectl set-ntp true`"}}
+	return []catalog.MemberWarning{{Text: "A clock " + problem + ": " + verdict.ClockAdvice}}
 }
 
 const roomAdvice = "free space on the file system of data_dir"

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -186,19 +187,33 @@ func (d delegate) LocalState(join bool) []byte {
 func (d delegate) MergeRemoteState(b []byte, _ bool) { d.g.mergeState(b) }
 
 // AckPayload is sent with each reply to a probe: the version of this agent's records, so
-// that the next probe reveals a lost broadcast.
+// that the next probe reveals a lost broadcast, and then its clock.
 func (d delegate) AckPayload() []byte {
 	d.g.mu.Lock()
 	defer d.g.mu.Unlock()
 	own := &d.g.entries.own
-	return delta{id: own.id, boot: own.boot, to: own.version, versionOnly: true}.encode()
+	b := delta{id: own.id, boot: own.boot, to: own.version, versionOnly: true}.encode()
+	if clock := d.g.opts.Clock; clock != nil {
+		b = binary.AppendVarint(b, clock().UnixMilli())
+	}
+	return b
 }
 
-func (d delegate) NotifyPingComplete(n *memberlist.Node, _ time.Duration, payload []byte) {
+// receiveClock reads the clock in the reply to a probe. Agents before Protocol7 send none.
+func (g *Gossip) receiveClock(payload []byte, roundTrip time.Duration) {
+	r := newReader(payload)
+	id := r.deltaHead().id
+	if theirs := time.UnixMilli(r.Varint()); r.err() == nil && g.opts.OnClock != nil {
+		g.opts.OnClock(id, theirs.Sub(g.opts.Clock())+roundTrip/2)
+	}
+}
+
+func (d delegate) NotifyPingComplete(n *memberlist.Node, roundTrip time.Duration, payload []byte) {
 	// The runtime would still wake this agent when the probe's time limit is over. It removes
 	// such timers when another one is added.
 	time.AfterFunc(time.Hour, func() {}).Stop()
 	if len(payload) > 0 && payload[0] == msgVersion {
+		d.g.receiveClock(payload, roundTrip)
 		d.g.receiveDelta(payload)
 	}
 }

@@ -80,13 +80,19 @@ func (r reader) change() change {
 	return c
 }
 
-// decodeDelta reads a delta, kind byte included.
-func decodeDelta(b []byte) (delta, error) {
-	r := newReader(b)
+// deltaHead reads a delta up to its version, kind byte included.
+func (r reader) deltaHead() delta {
 	d := delta{versionOnly: r.Byte() == msgVersion}
 	d.id = member.IDFromBytes(r.Array16())
 	d.boot = r.Array16()
 	d.to = r.Uvarint()
+	return d
+}
+
+// decodeDelta reads a delta, kind byte included.
+func decodeDelta(b []byte) (delta, error) {
+	r := newReader(b)
+	d := r.deltaHead()
 	if !d.versionOnly {
 		d.from = r.Uvarint()
 		for range r.Count(2) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -37,6 +38,11 @@ type Options struct {
 	// and may block: what happens meanwhile is coalesced.
 	OnEvent  func(Event)
 	OnRecord func(id member.ID, key string, value []byte)
+
+	// Clock is sent with each reply to a probe, and OnClock takes how far another member's is ahead of it. Both are
+	// optional.
+	Clock   func() time.Time
+	OnClock func(id member.ID, ahead time.Duration)
 
 	// Resolver looks up names to join; nil: the system's.
 	Resolver Resolver

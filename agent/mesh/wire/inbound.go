@@ -81,6 +81,9 @@ func (t *Transport) serveConn(ctx context.Context, conn net.Conn) (kept bool) {
 		lane, from, err = welcome(sealed, t.opts.Self(), timeout)
 	}
 	t.greetings.Remove(conn)
+	if err == nil && t.opts.Greeted != nil {
+		t.opts.Greeted(from)
+	}
 	var refused *RefusedError
 	switch {
 	case ctx.Err() != nil:

@@ -22,6 +22,8 @@ type Options struct {
 	// Self returns this agent's greeting, without Offset; a zero Wall is the system's time. It is called from many
 	// goroutines.
 	Self func() Hello
+	// Greeted, if set, takes the other end's greeting before a connection is used.
+	Greeted func(Hello)
 	// Keyring is the secrets by which members know each other.
 	Keyring *secret.Keyring
 	// PKI, if set, returns what takes the place of certificates that are derived

@@ -238,6 +238,9 @@ func (t *Transport) introduce(ctx context.Context, conn net.Conn, addr string, l
 	if !release() && err == nil {
 		err = limited.Err()
 	}
+	if err == nil && t.opts.Greeted != nil {
+		t.opts.Greeted(hello)
+	}
 	return sealed, hello, err
 }
 

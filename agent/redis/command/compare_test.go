@@ -41,6 +41,7 @@ func (k *keys) do(t fataler, key string, commands ...[]string) string {
 		req.Commands = append(req.Commands, command.Resolve(args))
 	}
 	r := eval.New(eval.Options{
+		Now:      time.Now,
 		Do:       func(req session.Request) *session.Response { return k.apply(t, key, &req) },
 		Executor: eval.NewExecutor(), Together: func() error { return errors.ErrUnsupported },
 	}).Perform(context.Background(), req, eval.Fixed)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
@@ -66,6 +67,9 @@ func (e Eval) WithText(text []byte) Eval {
 
 // Run runs the script. If it returns an error, the changes to the scope must be dropped.
 func (e Eval) Run(ctx context.Context, limits *script.Limits, s Scope) (reply []byte, err error) {
+	if d := time.Until(s.Now); d.Abs() > time.Second {
+		s.correction = d
+	}
 	if s.time = limits.Time; string(e[0]) == oneCallName {
 		return s.call(e.Compound())
 	}

@@ -23,8 +23,9 @@ type Scope struct {
 	Now     time.Time
 	Brief   bool // A command that would read much stops the script.
 
-	readOnly bool
-	time     time.Duration // that the script may take
+	readOnly   bool
+	time       time.Duration // that the script may take
+	correction time.Duration // of the system's clock, which is finer than Now and goes on
 }
 
 const (
@@ -86,7 +87,7 @@ func (s Scope) callEach(m MultiKey, args [][]byte) ([]byte, error) {
 func (s Scope) callOther(name string, args [][]byte) ([]byte, error) {
 	switch {
 	case name == "time" && len(args) == 0:
-		now := time.Now()
+		now := time.Now().Add(s.correction)
 		reply := resp.AppendBulk(resp.AppendArray(nil, 2), strconv.FormatInt(now.Unix(), 10))
 		return resp.AppendBulk(reply, strconv.Itoa(now.Nanosecond()/1000)), nil
 	case name == "ping" && len(args) == 0:

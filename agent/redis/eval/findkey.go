@@ -3,7 +3,6 @@ package eval
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
@@ -29,7 +28,7 @@ func (j *job) findKey(ctx context.Context) *session.Response {
 	if err := j.Together(); err != nil {
 		space.scanErr = err
 	}
-	effect := j.RunBatch(ctx, keyvalue.Batch{Commands: j.req.Commands, Space: space, Now: time.Now()})
+	effect := j.RunBatch(ctx, keyvalue.Batch{Commands: j.req.Commands, Space: space, Now: j.Now()})
 	switch {
 	case space.first != nil:
 		args := slices.Clone(j.req.Commands[0])

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/script"
@@ -22,7 +23,7 @@ func TestPerform_waitsForTurns(t *testing.T) {
 		isLong bool
 	}{{"return 1", false}, {"for i = 1, 2e6 do end return 1", true}, {longText, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			r := New(Options{Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported }, Library: new(script.Library)})
+			r := New(Options{Now: time.Now, Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported }, Library: new(script.Library)})
 			r.brief.Turns, r.long.Turns = 1, 1
 			endBrief, endLong := r.brief.Take(t.Context(), 0), r.long.Take(t.Context(), 0)
 			replies := make(chan string, 1)

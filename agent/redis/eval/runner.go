@@ -28,6 +28,7 @@ type Options struct {
 	Do       func(session.Request) *session.Response // performs a request exactly once
 	Publish  func(ctx context.Context, channel, message []byte)
 	Library  *script.Library
+	Now      func() time.Time                                           // the cluster's time
 	Admit    func(context.Context, session.ID) (end func(yielded bool)) // waits until the owner may get a script; nil: ctx has ended
 }
 

@@ -49,6 +49,7 @@ func (o *owner) do(req session.Request) *session.Response {
 // perform runs a transaction as a connection does. Semicolons separate the arguments of a command.
 func (o *owner) perform(t *testing.T, commands ...string) string {
 	r := New(Options{
+		Now:      time.Now,
 		Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported },
 		Do: o.do, Library: new(script.Library),
 		Publish: func(context.Context, []byte, []byte) { o.published++ },

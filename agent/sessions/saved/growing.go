@@ -35,6 +35,7 @@ type Source interface {
 // records and then each change, and Confirm makes them count.
 type Growing struct {
 	file   *os.File
+	now    func() time.Time
 	length atomic.Int64 // of the frames that are written
 	filled chan struct{}
 	wake   chan struct{}
@@ -48,12 +49,12 @@ type Growing struct {
 }
 
 // Begin writes only a header, to a new file or one that Reserve.Claim has provided.
-func Begin(path string, m restart.Manifest) (*Growing, error) {
+func Begin(path string, m restart.Manifest, now func() time.Time) (*Growing, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	g := &Growing{file: f, filled: make(chan struct{}), wake: make(chan struct{}, 1)}
+	g := &Growing{file: f, now: now, filled: make(chan struct{}), wake: make(chan struct{}, 1)}
 	n, err := g.writeHeader(m, 0)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -64,7 +65,7 @@ func Begin(path string, m restart.Manifest) (*Growing, error) {
 
 // writeHeader replaces the header with one write. It fits into a sector, so a crash leaves the old or the new one.
 func (g *Growing) writeHeader(m restart.Manifest, length int64) (int, error) {
-	header := Header{Manifest: m, Written: time.Now().UnixNano(), Length: length}
+	header := Header{Manifest: m, Written: g.now().UnixNano(), Length: length}
 	b, err := header.encodeAll()
 	if err != nil {
 		return 0, err
@@ -81,7 +82,7 @@ func (g *Growing) Append(upto uint64, records []byte) {
 	}
 	if g.err == nil {
 		var now [8]byte
-		binary.BigEndian.PutUint64(now[:], uint64(time.Now().UnixNano()))
+		binary.BigEndian.PutUint64(now[:], uint64(g.now().UnixNano()))
 		g.waiting, g.upto = appendFrame(g.waiting, now[:], records), upto
 	}
 	watch.Notify(g.wake)
@@ -204,7 +205,7 @@ func (g *Growing) Close() error { return errors.Join(g.sync(), g.file.Close()) }
 
 // loadGrowing passes all records and changes to f. Behind the header's length, a kill may have cut the last write
 // short, which was not acknowledged then.
-func (r *Reader) loadGrowing(f func(records []byte, age time.Duration) error) error {
+func (r *Reader) loadGrowing(f Loader) error {
 	for r.Length > 0 && r.read < r.size {
 		b, err := r.frame()
 		switch {
@@ -216,7 +217,7 @@ func (r *Reader) loadGrowing(f func(records []byte, age time.Duration) error) er
 			return ErrCorrupt
 		}
 		written := time.Unix(0, int64(binary.BigEndian.Uint64(b)))
-		if err := f(b[8:], max(time.Since(written), 0)); err != nil {
+		if err := f(b[8:], written, r.Date()); err != nil {
 			return err
 		}
 	}

@@ -51,7 +51,7 @@ func grown(tb testing.TB) (unconfirmed, confirmed, changed []byte) {
 		must(err)
 		return b
 	}
-	g, err := Begin(path, restart.Manifest{Crashed: true, Behind: true})
+	g, err := Begin(path, restart.Manifest{Crashed: true, Behind: true}, time.Now)
 	must(err)
 	ctx, cancel := context.WithCancel(tb.Context())
 	from, ended := twoSlots{g, make(chan uint64, 16)}, make(chan error, 1)
@@ -75,7 +75,7 @@ func describe(file []byte) string {
 		return "rejected"
 	}
 	var records []string
-	err = r.Load(func(b []byte, _ time.Duration) error {
+	err = r.Load(func(b []byte, _, _ time.Time) error {
 		records = append(records, string(b))
 		return nil
 	})

@@ -16,8 +16,8 @@ type Header struct {
 	Length int64
 }
 
-// Age returns the time since the file was written.
-func (h *Header) Age() time.Duration { return max(time.Since(time.Unix(0, h.Written)), 0) }
+// Date returns when the header was written.
+func (h *Header) Date() time.Time { return time.Unix(0, h.Written) }
 
 // stored returns the fields in the order of the file. Readers ignore what follows them.
 func (h *Header) stored() []any {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
@@ -24,7 +25,7 @@ func TestReserve_keepsItsBlocksAndNoSessions(t *testing.T) {
 	}
 	first, _ := os.Stat(r.Path)
 	r.Claim(path)
-	if err := Write(path, restart.Manifest{}, func(b []byte, _ ring.Slot) []byte { return append(b, "secret"...) }); err != nil {
+	if err := Write(path, restart.Manifest{}, time.Now(), func(b []byte, _ ring.Slot) []byte { return append(b, "secret"...) }); err != nil {
 		t.Fatal(err)
 	}
 

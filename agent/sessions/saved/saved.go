@@ -30,8 +30,8 @@ var ErrCorrupt = errors.New("the file is truncated or corrupt")
 var errTruncated = fmt.Errorf("%w: it ends within a frame", ErrCorrupt)
 
 // Write writes a new file, or one that Reserve.Claim has provided. It writes in place: if the disk fills up, the first slots are still saved.
-func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) error {
-	header := Header{Manifest: m, Written: time.Now().UnixNano()}
+func Write(path string, m restart.Manifest, now time.Time, appendSlot func([]byte, ring.Slot) []byte) error {
+	header := Header{Manifest: m, Written: now.UnixNano()}
 	b, err := header.encode()
 	if err != nil {
 		return err
@@ -91,8 +91,11 @@ func NewReader(in io.Reader, size int64) (*Reader, error) {
 	return r, nil
 }
 
+// Loader takes records with their date, and that of the file.
+type Loader func(records []byte, written, newest time.Time) error
+
 // Load passes the records to f. After an error, it adds the slots that may be incomplete to Lacks.
-func (r *Reader) Load(f func(records []byte, age time.Duration) error) error {
+func (r *Reader) Load(f Loader) error {
 	if !r.isGrowing {
 		return r.loadSlots(f)
 	}
@@ -104,15 +107,14 @@ func (r *Reader) Load(f func(records []byte, age time.Duration) error) error {
 	return err
 }
 
-func (r *Reader) loadSlots(f func(records []byte, age time.Duration) error) (err error) {
-	age := r.Age()
+func (r *Reader) loadSlots(f Loader) (err error) {
 	for h := range ring.Slot(ring.Slots) {
 		var b []byte
 		if err == nil {
 			b, err = r.frame()
 		}
 		if len(b) > 0 {
-			err = f(b, age)
+			err = f(b, r.Date(), r.Date())
 		}
 		if err != nil {
 			r.Lacks.Add(h)

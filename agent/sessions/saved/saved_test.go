@@ -19,7 +19,7 @@ import (
 func sample(tb testing.TB) (path string, file []byte) {
 	tb.Helper()
 	path = filepath.Join(tb.TempDir(), "saved")
-	if err := Write(path, restart.Manifest{Run: member.Boot{7}}, func(b []byte, h ring.Slot) []byte { return fmt.Append(b, h) }); err != nil {
+	if err := Write(path, restart.Manifest{Run: member.Boot{7}}, time.Now(), func(b []byte, h ring.Slot) []byte { return fmt.Append(b, h) }); err != nil {
 		tb.Fatal(err)
 	}
 	file, err := os.ReadFile(path)
@@ -36,7 +36,7 @@ func load(t *testing.T, file []byte) (loaded ring.Slot, err error) {
 	if err != nil {
 		return 0, err
 	}
-	err = r.Load(func(records []byte, _ time.Duration) error {
+	err = r.Load(func(records []byte, _, _ time.Time) error {
 		if string(records) != fmt.Sprint(loaded) {
 			t.Fatalf("slot %d has %q", loaded, records)
 		}
@@ -68,7 +68,7 @@ func TestReader_noticesFaults(t *testing.T) {
 	}
 }
 
-func loadAll(r *Reader) error { return r.Load(func([]byte, time.Duration) error { return nil }) }
+func loadAll(r *Reader) error { return r.Load(func([]byte, time.Time, time.Time) error { return nil }) }
 
 func TestTake_onlyOnce(t *testing.T) {
 	path, _ := sample(t)
@@ -138,7 +138,7 @@ func TestHeader_ofTheRelease(t *testing.T) {
 			t.Fatal(err)
 		}
 		var slots []string
-		err = r.Load(func(records []byte, _ time.Duration) error {
+		err = r.Load(func(records []byte, _, _ time.Time) error {
 			slots = append(slots, string(records))
 			return nil
 		})
@@ -156,7 +156,7 @@ func FuzzReader(f *testing.F) {
 	f.Add(file[:300])
 	f.Fuzz(func(t *testing.T, file []byte) {
 		r, err := NewReader(bytes.NewReader(file), int64(len(file)))
-		if err == nil && r.Load(func([]byte, time.Duration) error { return nil }) != nil && !r.Lacks.Has(ring.Slots-1) {
+		if err == nil && r.Load(func([]byte, time.Time, time.Time) error { return nil }) != nil && !r.Lacks.Has(ring.Slots-1) {
 			t.Error("the last slot of a corrupt file counts")
 		}
 	})

@@ -39,6 +39,7 @@ type Options struct {
 	Instances    func() []api.Service
 	Certificates func() []certs.Status // those that the proxy shows
 	Unsaved      func() int64          // bytes of sessions that a stop would have to write
+	ClockLead    func() time.Duration  // of this machine's clock over the others
 	Pending      func() []string       // options that wait for a restart
 	Listeners    func() []string       // where the proxy listens
 	// Dial connects to a proxy; nil: by TCP.
@@ -82,7 +83,7 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 		f.pass("tcp", "%d members reach each other at both ports", n)
 		f.pass("udp", "%d members exchange gossip packets", n)
 		f.pass("secret", "%d members accept each other", n)
-		f.pass("clock", "%d clocks agree within %s", n, clockTolerance)
+		f.pass("clock", "%d clocks agree within %s", n, verdict.ClockTolerance)
 	}
 	if len(d.Listeners()) > 0 {
 		f.pass("proxy", "its ports accept connections at every member%s", map[bool]string{true: " and virtual IP"}[len(cfg.VirtualIP.Addresses) > 0])

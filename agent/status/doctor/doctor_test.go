@@ -24,7 +24,6 @@ func TestFindings_oneForEachCause(t *testing.T) {
 		return func(f *findings) {
 			l.to = web1
 			f.link("web2", l, gossip.LAN)
-			f.pass("clock", "fine")
 		}
 	}
 	now := time.Date(2030, 1, 10, 0, 0, 0, 0, time.UTC)
@@ -51,9 +50,9 @@ func TestFindings_oneForEachCause(t *testing.T) {
 	}
 	const refused = syscall.ECONNREFUSED
 	for want, examine := range map[string]func(*findings){
-		"critical clock: the clock of web1 is 1m0s behind that of web2": probed(link{ahead: -time.Minute}),
-		"warning clock: the clock of web1 is 2s ahead":                  probed(link{ahead: 2 * time.Second}),
-		"passing clock": probed(link{ahead: -2 * time.Second, accuracy: 2 * time.Second}),
+		"warning clock: the clock of web1 is 1m0s behind": func(f *findings) { f.clock("web1", -time.Minute) },
+		"warning clock: the clock of web1 is 6s ahead":    func(f *findings) { f.clock("web1", 6*time.Second) },
+		"passing clock": func(f *findings) { f.clock("web1", 2*time.Second); f.pass("clock", "fine") },
 		"critical tcp: web2 cannot reach web1 at 10.0.0.11:8702 (TCP), nor": probed(link{gossip: refused, udp: refused, rpc: refused}),
 		"critical tcp: web2 cannot reach web1 at 10.0.0.11:8701 (TCP)":      probed(link{gossip: refused}),
 		"warning udp: a round trip from web2 to web1 takes 100 ms":          probed(link{udp: refused, roundTrip: 100 * time.Millisecond}),

@@ -15,20 +15,16 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
+	"github.com/rondel-project/rondel/agent/status/verdict"
 )
 
-const (
-	// probeFor is how long a probe without a response is repeated: a packet may be lost, or a member busy.
-	probeFor = 3 * time.Second
-	// Expiry times in shared stores and of tokens need clocks that agree within a few seconds.
-	clockTolerance, clockLimit = time.Second, 5 * time.Second
-)
+// probeFor is how long a probe without a response is repeated: a packet may be lost, or a member busy.
+const probeFor = 3 * time.Second
 
 // link is what probes have shown of the way to another member.
 type link struct {
 	to               gossip.Member
 	gossip, udp, rpc error
-	ahead, accuracy  time.Duration // of its clock
 	roundTrip        time.Duration // measured only if a probe has failed
 }
 
@@ -44,6 +40,7 @@ func (d *Doctor) probeAll(ctx context.Context) (f findings, reached []gossip.Mem
 			reached = append(reached, l.to)
 		}
 	}
+	f.clock(self.Name, d.ClockLead()) // the greetings have compared it again
 	return slices.Concat(f, <-joins, d.probeProxies(ctx, self, reached)), reached
 }
 
@@ -55,9 +52,7 @@ func (d *Doctor) probe(ctx context.Context, m gossip.Member) link {
 		probing.Go(func() { l.udp = insist(ctx, func() error { return d.Gossip.PingUDP(m) }) })
 	}
 	l.rpc = insist(ctx, func() error {
-		began := time.Now()
-		hello, err := d.Transport.Greet(ctx, m.RPC().String(), m.ID)
-		l.ahead, l.accuracy = hello.Offset, time.Since(began)
+		_, err := d.Transport.Greet(ctx, m.RPC().String(), m.ID)
 		return err
 	})
 	if probing.Wait(); l.udp != nil || l.rpc != nil {
@@ -126,16 +121,12 @@ func (f *findings) link(from string, l link, profile gossip.Profile) {
 		f.fail("udp", fmt.Sprintf("%s cannot reach %s at %s (UDP)", from, to, l.to.Gossip()),
 			fmt.Sprintf("allow UDP port %d between the members, in both directions; without it, changes spread slowly", l.to.GossipPort))
 	}
-	if skew := l.ahead.Abs() - l.accuracy; l.rpc == nil && skew > clockTolerance {
-		status, side := check.Warning, "ahead of"
-		if skew > clockLimit {
-			status = check.Critical
-		}
-		if l.ahead < 0 {
-			side = "behind"
-		}
-		f.add(status, "clock", fmt.Sprintf("the clock of %s is %s %s that of %s", to, l.ahead.Abs().Round(100*time.Millisecond), side, from),
-			"synchronize all machines with NTP: `timedatectl set-ntp true`")
+}
+
+// clock judges a member's clock as health does.
+func (f *findings) clock(name string, lead time.Duration) {
+	if problem := verdict.WrongClock(lead); problem != "" {
+		f.warn("clock", "the clock of "+name+" "+problem, verdict.ClockAdvice)
 	}
 }
 

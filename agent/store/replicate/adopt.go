@@ -36,6 +36,7 @@ func (n *Node) adopt(tab *ring.Table) {
 	}
 	old, was := n.Table(), n.Self()
 	me := n.driver.Adopt(tab)
+	n.Store.CompareClocks()
 	if old.Epoch == 0 {
 		n.Restart.OnFirstTable()
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // This file connects a Node to its standing: what it tells that, and what follows from a change.
@@ -160,7 +159,7 @@ func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.N
 	n.begin(t, out)
 	for _, x := range n.Gossip() {
 		if n.Table().Names(x) {
-			n.Peers.Peer(x.Num).SeenAlive(session.TimeOf(n.Store.Stamp().HLC).UnixMilli()) // the clock may have been set back
+			n.Peers.Peer(x.Num).SeenAlive(max(n.Now().Wall, n.Store.Clock.Latest().UnixMilli())) // the clock may have been set back
 		}
 	}
 	if !slices.Equal(alive, n.Gossip()) {

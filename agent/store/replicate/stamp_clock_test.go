@@ -11,7 +11,7 @@ import (
 // measureClocks gives a member the differences between its clock and the others'.
 func (c *trio) measureClocks(num member.Number, ahead map[member.Number]time.Duration) {
 	for _, peer := range replica.SortedKeys(ahead) {
-		c.step(num, func(n *Node, out *replica.Out) { n.PeerClock(c.now, c.holder(peer), ahead[peer], out) })
+		c.step(num, func(n *Node, out *replica.Out) { n.PeerClock(c.now, c.table.Member(peer).ID, ahead[peer], out) })
 	}
 }
 
@@ -81,14 +81,23 @@ func TestClock_correctionEndsWhenTheClockIsSet(t *testing.T) {
 	}
 }
 
-func TestClock_ignoresEndedProcesses(t *testing.T) {
+func TestClock_ignoresStrangers(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
-	old := c.holder(2)
-	old.Boot[5]++
-	c.step(1, func(n *Node, out *replica.Out) { n.PeerClock(c.now, old, time.Hour, out) })
+	c.step(1, func(n *Node, out *replica.Out) { n.PeerClock(c.now, "stranger", time.Hour, out) })
 	c.measureClocks(1, map[member.Number]time.Duration{3: time.Hour})
 	if got := c.nodes[1].Store.Clock.Offset(); got != 0 {
-		t.Errorf("offset %v by a process that has ended", got)
+		t.Errorf("offset %v by an agent that is no member", got)
+	}
+}
+
+func TestClock_oneOfTwoCannotMoveTheTime(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.measureClocks(1, map[member.Number]time.Duration{2: 0})
+	n, set := c.nodes[1], c.now
+	set.Wall += time.Hour.Milliseconds()
+	if n.Tick(set, &replica.Out{}); n.Now() != c.now || n.Store.Clock.Lead() != time.Hour {
+		t.Errorf("the time is %v, not %v, with a lead of %v", n.Now(), c.now, n.Store.Clock.Lead())
 	}
 }

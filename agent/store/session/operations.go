@@ -43,8 +43,9 @@ type Filter struct {
 	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on.
 	OneSpan  bool `json:",omitempty"`
 	FromPart Part `json:",omitempty"`
-	// Overdue also selects the sessions whose deadline in an external store has passed by at most this much.
+	// Overdue also selects the sessions whose deadline in an external store has passed by at most this much at Now.
 	Overdue time.Duration `json:"-"`
+	Now     time.Time     `json:"-"`
 }
 
 // Until returns the position after the last that the filter selects.

@@ -159,6 +159,29 @@ func (t *Table) Extend(e *Entry, at int64) {
 	}
 }
 
+// Shift moves the times of a record that was loaded at some moment. A use since then may have renewed it, so its
+// deadline does not come nearer after one, and never moves beyond limit, which a renewal would give it.
+func (t *Table) Shift(e *Entry, by time.Duration, loadedAt, limit int64) {
+	d := int64(by)
+	e.Born = min(e.Born+d, loadedAt)
+	switch {
+	case e.Used <= loadedAt:
+		e.Used = min(e.Used+d, loadedAt) // the order of uses stays
+	case d < 0:
+		return
+	}
+	if d > 0 && !e.Dead {
+		d = max(min(d, limit-e.Deadline), 0)
+	}
+	if e.latest != 0 {
+		e.latest += d
+	}
+	if e.Deadline != 0 {
+		e.Deadline += d
+	}
+	t.Schedule(e)
+}
+
 // SetDeadline replaces the deadline of a session that was just loaded, also by one that has passed. Zero means never.
 // The entry keeps its place among those that are due, and is looked at then.
 func (t *Table) SetDeadline(e *Entry, at int64) { e.Deadline = at }

@@ -98,6 +98,15 @@ func (j *journal) load(f func(records []byte, at time.Time) error) error {
 	return &Damage{filepath.Join(j.dir, name), at, err}
 }
 
+// newest returns the date of the last entry. If that cannot be read, load reports why, and the present stands in.
+func (j *journal) newest(now func() time.Time) time.Time {
+	var e raft.Log
+	if last, err := j.wal.LastIndex(); err != nil || j.wal.GetLog(last, &e) != nil {
+		return now()
+	}
+	return e.AppendedAt
+}
+
 func lastSegment(dir string) string {
 	list, _ := filepath.Glob(filepath.Join(dir, "*.wal"))
 	if len(list) == 0 {

@@ -94,9 +94,9 @@ func (k *keeper) log(key, v uint32) {
 	k.store.Append(k.seq, append(b, bytes.Repeat([]byte{byte(v)}, padding)...))
 }
 
-func (k *keeper) load(records []byte, elapsed time.Duration) error {
-	if elapsed < 0 || elapsed > time.Hour {
-		return fmt.Errorf("written %v ago", elapsed)
+func (k *keeper) load(records []byte, written, newest time.Time) error {
+	if newest.Before(written) || time.Since(newest) < 0 || time.Since(written) > time.Hour {
+		return fmt.Errorf("written at %v, and the last at %v", written, newest)
 	}
 	for ; len(records) > 0; records = records[8+padding:] {
 		if len(records) < 8+padding {
@@ -135,7 +135,7 @@ type run struct {
 }
 
 func options(dir string) Options {
-	return Options{Dir: dir, Member: "m1", Sync: Always, Slots: slots, Log: hclog.NewNullLogger(), Kernel: "k1", Retry: 20 * time.Millisecond}
+	return Options{Dir: dir, Member: "m1", Sync: Always, Slots: slots, Log: hclog.NewNullLogger(), Kernel: "k1", Now: time.Now, Retry: 20 * time.Millisecond}
 }
 
 // eventTimeout is how long tests in real time wait for an event that must happen. It is shorter

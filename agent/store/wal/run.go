@@ -19,10 +19,10 @@ type Report struct {
 	Why     string  // why records may be missing although nothing is damaged; "" also for a new store
 }
 
-// Load passes all records to f in the order in which they were logged, with the time since
-// then. f returns an error for records that it cannot read. The report contains damage; the
+// Load passes all records to f in the order in which they were logged, with their date and that
+// of the last ones. f returns an error for records that it cannot read. The report contains damage; the
 // records before it are valid. Load moves and deletes nothing, since the start may still fail.
-func (s *Store) Load(f func(records []byte, elapsed time.Duration) error) (Report, error) {
+func (s *Store) Load(f func(records []byte, written, newest time.Time) error) (Report, error) {
 	var r Report
 	s.loaded = true
 	name, _, err := s.current()
@@ -42,10 +42,10 @@ func (s *Store) Load(f func(records []byte, elapsed time.Duration) error) (Repor
 	}
 	j, err := openJournal(s.path(name), s.o, s.log)
 	if err == nil {
-		now := time.Now()
+		newest := j.newest(s.o.Now)
 		err = j.load(func(records []byte, at time.Time) error {
 			r.Entries++
-			return f(records, now.Sub(at))
+			return f(records, at, newest)
 		})
 		if err != nil {
 			r.Entries--
@@ -233,7 +233,7 @@ func (s *Store) commit(k Keeper) {
 		err = s.call(s.o.BeforeWrite)
 	}
 	if err == nil {
-		err = s.call(func() error { return s.wal.write(chunks, time.Now()) })
+		err = s.call(func() error { return s.wal.write(chunks, s.o.Now()) })
 	}
 	if err == nil {
 		err = s.set(func(st *State) { st.Bytes = s.wal.size })
@@ -249,9 +249,12 @@ func (s *Store) commit(k Keeper) {
 	k.Synced(upto)
 }
 
-// clean begins a dump if most of the log is outdated.
+// clean begins a dump if most of the log is outdated, or Rewrite has asked for one.
 func (s *Store) clean(k Keeper) {
-	if s.wal == nil || s.dump.on || s.wal.size < s.o.CleanAt || s.wal.size < 2*s.wal.live {
+	if s.wal == nil || s.dump.on {
+		return
+	}
+	if isAsked := s.rewrite.Swap(false); !isAsked && s.wal.size < max(s.o.CleanAt, 2*s.wal.live) {
 		return
 	}
 	k.BeginDump()

@@ -52,6 +52,7 @@ type Options struct {
 	Sync   Policy
 	Slots  int // number of slots
 	Log    hclog.Logger
+	Now    func() time.Time // dates the records
 
 	// BeforeWrite, if set, is called before records are written. Its error counts as one of the disk.
 	BeforeWrite func() error
@@ -106,7 +107,8 @@ type Store struct {
 	busy    bool   // changes wait for a call to the disk
 	turns   uint64 // number of such calls that have returned
 
-	mark atomic.Bool // see MarkNewer
+	mark    atomic.Bool // see MarkNewer
+	rewrite atomic.Bool // see Rewrite
 
 	wake      chan struct{} // there is something to write, or the log was abandoned
 	abandoned chan struct{}
@@ -188,6 +190,12 @@ func (s *Store) MarkNewer() {
 	if !s.mark.Swap(true) {
 		watch.Notify(s.wake)
 	}
+}
+
+// Rewrite has all records logged again, and the log before them deleted.
+func (s *Store) Rewrite() {
+	s.rewrite.Store(true)
+	watch.Notify(s.wake)
 }
 
 func (s *Store) inUse() bool {

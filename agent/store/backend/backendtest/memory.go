@@ -169,9 +169,8 @@ func (h *Handle) Extend(ctx context.Context, deadlines []backend.Deadline) error
 // List implements backend.Store.
 func (h *Handle) List(ctx context.Context, f session.Filter) ([]backend.Session, error) {
 	return call(ctx, h, func(all map[session.ID]backend.Session) (list []backend.Session, _ error) {
-		now := time.Now()
 		for id, s := range all {
-			if s.Dead || !s.Deadline.After(now.Add(-f.Overdue)) || !strings.HasPrefix(string(id), f.Prefix) || string(id) <= f.After ||
+			if s.Dead || !s.Deadline.After(f.Now.Add(-f.Overdue)) || !strings.HasPrefix(string(id), f.Prefix) || string(id) <= f.After ||
 				f.Group != "" && f.Group != s.Group || f.Principal != "" && f.Principal != s.Principal {
 				continue
 			}

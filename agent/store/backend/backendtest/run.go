@@ -383,6 +383,7 @@ func (s *suite) fill(n int) (living []backend.Session) {
 
 func (s *suite) wantList(f session.Filter, want []backend.Session) {
 	s.Helper()
+	f.Now = time.Now()
 	got, err := s.b.List(s.ctx, f)
 	if err != nil {
 		s.Fatal(err)
@@ -403,7 +404,7 @@ func (s *suite) listPages() {
 		want, f.After = want[len(page):], string(page[len(page)-1].ID)
 	}
 	s.wantList(f, nil)
-	if got, err := s.b.List(s.ctx, session.Filter{Overdue: time.Hour}); err != nil || len(got) != 54 { // all but the tombstones
+	if got, err := s.b.List(s.ctx, session.Filter{Now: time.Now(), Overdue: time.Hour}); err != nil || len(got) != 54 { // all but the tombstones
 		s.Errorf("%d sessions with the overdue ones, %v, want 54", len(got), err)
 	}
 }

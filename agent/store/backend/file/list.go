@@ -117,7 +117,7 @@ func (s *Store) listFolder(ctx context.Context, timeout *time.Timer, outer strin
 
 // matches reports whether a session may be in a list, as far as its state shows.
 func matches(x state, f session.Filter) bool {
-	return x.labels != dead && x.deadline > time.Now().Add(-f.Overdue).UnixMilli() && string(x.id) > f.After && strings.HasPrefix(string(x.id), f.Prefix) &&
+	return x.labels != dead && x.deadline > f.Now.Add(-f.Overdue).UnixMilli() && string(x.id) > f.After && strings.HasPrefix(string(x.id), f.Prefix) &&
 		(f.Group == "" || strings.HasPrefix(x.labels, digest(f.Group))) && (f.Principal == "" || strings.HasSuffix(x.labels, digest(f.Principal)))
 }
 

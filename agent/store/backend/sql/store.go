@@ -193,7 +193,7 @@ func (s *Store) Extend(ctx context.Context, deadlines []backend.Deadline) error 
 
 // List returns living sessions that match, ordered by id.
 func (s *Store) List(ctx context.Context, f session.Filter) ([]backend.Session, error) {
-	text, args := "SELECT "+columns+", id FROM rondel_sessions WHERE NOT dead AND deadline >= ?", []any{time.Now().Add(-f.Overdue).UnixMilli()}
+	text, args := "SELECT "+columns+", id FROM rondel_sessions WHERE NOT dead AND deadline >= ?", []any{f.Now.Add(-f.Overdue).UnixMilli()}
 	where := func(condition, value string) {
 		if value != "" {
 			text, args = text+" AND "+condition, append(args, []byte(value))

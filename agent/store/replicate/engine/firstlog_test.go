@@ -15,6 +15,7 @@ import (
 type noDisk struct{}
 
 func (noDisk) Append(uint64, []byte) {}
+func (noDisk) Rewrite()              {}
 
 // startWithoutLog returns a cluster whose member 1 has a data directory without a complete log.
 func startWithoutLog(t *testing.T, onDisk bool) *cluster {

@@ -16,6 +16,8 @@ type Disk interface {
 	// Append takes the log records of one step, of which upto is the last. It copies them,
 	// and never blocks. When they are on disk, Engine.Synced is called.
 	Append(upto uint64, records []byte)
+	// Rewrite has the log replaced by a dump soon. It never blocks.
+	Rewrite()
 }
 
 // gatedExtra is what a message or an answer takes besides its contents.
@@ -102,6 +104,9 @@ func (e *Engine) writeLog() {
 	if len(e.out.Log) > 0 {
 		e.disk.Append(e.out.Logged, e.out.Log)
 	}
+	if e.out.Redate {
+		e.disk.Rewrite()
+	}
 	if e.gate.doubt {
 		m := e.node.Table().Member(e.node.Self().Num)
 		if e.gate.closed = m == nil || m.Store != (ring.Store{}); !e.gate.closed {
@@ -163,10 +168,13 @@ func (e *Engine) SetStore(id ring.Store, doubt bool) {
 	})
 }
 
-// Load takes the log of an earlier process, in its order, before Run. elapsed is the time
-// since it was written. It returns replica.ErrJournal if the log is damaged.
-func (e *Engine) Load(records []byte, elapsed time.Duration) (err error) {
-	e.read(func(n *replicate.Node) { err = n.Load(e.clock(), records, elapsed) })
+// Load takes the log of an earlier process, in its order, before Run. written is the date of these records, and newest
+// that of the log's last ones. It returns replica.ErrJournal if the log is damaged.
+func (e *Engine) Load(records []byte, written, newest time.Time) (err error) {
+	e.read(func(n *replicate.Node) {
+		now := e.clock()
+		err = n.Load(now, records, n.Store.AgeOf(now, written, newest))
+	})
 	return err
 }
 

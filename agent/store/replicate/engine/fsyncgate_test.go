@@ -39,8 +39,10 @@ func (g *gateTest) Send(_ *ring.Member, _ bool, payload []byte) {
 		}
 	}
 }
-func (g *gateTest) Flush()                       {}
-func (g *gateTest) ToLeader(ring.Message)        {}
+func (g *gateTest) Flush()                {}
+func (g *gateTest) ToLeader(ring.Message) {}
+func (g *gateTest) Rewrite()              {}
+
 func (g *gateTest) Append(upto uint64, _ []byte) { g.upto, g.appends = upto, g.appends+1 }
 
 func newGateTest(t *testing.T) *gateTest {

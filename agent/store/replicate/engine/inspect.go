@@ -59,7 +59,8 @@ type Figures struct {
 	Away     bool // see replica.Store.IsAway
 	Hints    int  // records that wait for their hand-off to the owner
 	Leader   member.Number
-	Clock    time.Duration // correction of the wall clock in stamps
+	Clock    time.Duration // correction of this machine's clock
+	Lead     time.Duration // see replica.Clock.Lead
 }
 
 // MissingCopies counts for each member the sessions that this member serves and that lack
@@ -102,7 +103,7 @@ func (e *Engine) Leader() (num member.Number, term uint64) {
 // Figures returns the present figures.
 func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
-		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Store.Clock.Offset()}
+		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Store.Clock.Offset(), Lead: n.Store.Clock.Lead()}
 		f.Leader, _ = n.Leader()
 		f.Away = n.Store.IsAway()
 		f.Held, f.Records, f.Bytes = n.Records.Total()

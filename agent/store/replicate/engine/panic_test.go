@@ -74,7 +74,7 @@ func TestEngine_panicEndsTheProcess(t *testing.T) {
 		"tick":    func(e *Engine) { e.tick() },
 		"Flush":   func(e *Engine) { e.unflushed.Store(true); e.Flush() },
 		"Synced":  func(e *Engine) { e.Synced(1) },
-		"Load":    func(e *Engine) { _ = e.Load(nil, 0) },
+		"Load":    func(e *Engine) { _ = e.Load(nil, time.Time{}, time.Time{}) },
 		"Dump":    func(e *Engine) { e.Dump(0) },
 		"Adopt":   func(e *Engine) { e.Adopt(&ring.Table{}) },
 		"Owned":   func(e *Engine) { e.Owned(session.Filter{}) },

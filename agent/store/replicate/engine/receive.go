@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -110,70 +107,4 @@ func (l *lookups) reset() {
 	clear(l.ids)
 	clear(l.found)
 	l.slots, l.ids, l.found = l.slots[:0], l.ids[:0], l.found[:0]
-}
-
-// PeerClock takes what a handshake has measured: the time on a member's wall clock, and
-// how far that was ahead of this agent's. It may be called with each message of the
-// connection.
-func (e *Engine) PeerClock(id member.ID, boot member.Boot, theirs time.Time, ahead time.Duration) {
-	if !e.handshakes.add(id, handshake{boot, theirs.UnixNano(), ahead}) {
-		return
-	}
-	e.step(func(now replica.Time, out *replica.Out) {
-		if m := e.node.Table().ByID(id); m != nil && m.Boot == boot {
-			e.node.PeerClock(now, m.Incarnation(), ahead, out)
-		} else {
-			e.handshakes.remove(id, e.node.Table())
-		}
-	})
-}
-
-// handshakes remembers the last handshakes of each member. Each counts once, since a clock
-// may have been set after it.
-type handshakes struct {
-	mu sync.Mutex // guards by
-	by map[member.ID]*lastHandshakes
-}
-
-type lastHandshakes struct {
-	list [8]handshake // a member has few connections at a time
-	next int
-}
-
-type handshake struct {
-	boot  member.Boot
-	wall  int64
-	ahead time.Duration
-}
-
-// add reports whether the handshake is new.
-func (h *handshakes) add(id member.ID, x handshake) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.by == nil {
-		h.by = map[member.ID]*lastHandshakes{}
-	}
-	last := h.by[id]
-	if last == nil {
-		last = &lastHandshakes{}
-		h.by[id] = last
-	}
-	if slices.Contains(last.list[:], x) {
-		return false
-	}
-	last.list[last.next%len(last.list)] = x
-	last.next++
-	return true
-}
-
-// remove forgets a member that the table does not name yet, so that its handshake counts
-// when it does, and members that the table does not name any more.
-func (h *handshakes) remove(id member.ID, t *ring.Table) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for x := range h.by {
-		if x == id || t.ByID(x) == nil {
-			delete(h.by, x)
-		}
-	}
 }

@@ -90,7 +90,8 @@ func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot fun
 	}
 }
 
-// Restore takes the manifest of the process before this one, after Load has taken its records.
-func (e *Engine) Restore(m restart.Manifest, age time.Duration) {
+// Restore takes the manifest of the process before this one, and its date, after Load has taken its records.
+func (e *Engine) Restore(m restart.Manifest, written time.Time) {
+	age := max(e.WallTime().Sub(written), 0)
 	e.read(func(n *replicate.Node) { n.Restart.Restore(m, age) })
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
@@ -155,40 +154,5 @@ func TestTouch_isPassedOnToTheNextOwner(t *testing.T) {
 	c.run(time.Second)
 	if got := c.left(2, id); got < ttl-time.Second {
 		t.Errorf("the session lives on for %v", got)
-	}
-}
-
-// A clock difference that was measured in a handshake is used only once, because a clock
-// may have been set since.
-func TestPeerClock_handshakeCountsOnce(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, false)
-	o := c.options(1)
-	now := c.now
-	o.Clock = func() replica.Time { return now }
-	e := New(o, c.engines[1].log)
-	measure := func(num member.Number, theirs int64, ahead time.Duration) {
-		m := c.table.Member(num)
-		e.PeerClock(m.ID, m.Boot, time.UnixMilli(theirs), ahead)
-	}
-	measure(2, 1, time.Hour) // the table does not name the member yet: it counts with the next message
-	e.Adopt(c.table)
-	measure(2, 1, time.Hour)
-	measure(3, 1, time.Hour)
-	if got := e.Figures().Clock; got != time.Hour {
-		t.Fatalf("offset %v", got)
-	}
-	now.Mono += 5e9
-	now.Wall += 5000 + time.Hour.Milliseconds()
-	measure(2, 1, time.Hour) // on an old connection
-	measure(3, 1, time.Hour)
-	e.tick()
-	if got := e.Figures().Clock; got != 0 {
-		t.Errorf("offset %v after the clock was set", got)
-	}
-	measure(2, 2, 2*time.Hour)
-	measure(3, 2, 2*time.Hour)
-	if got := e.Figures().Clock; got != 2*time.Hour {
-		t.Errorf("offset %v after new handshakes", got)
 	}
 }

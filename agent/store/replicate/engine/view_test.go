@@ -23,7 +23,7 @@ func TestMint_datesIDsAfterTheLoadedRecords(t *testing.T) {
 	o := c.options(1)
 	o.Boot = member.Boot{99}
 	e := New(o, hclog.NewNullLogger())
-	if err := e.Load(records, 0); err != nil {
+	if err := e.Load(records, e.WallTime(), e.WallTime()); err != nil {
 		t.Fatal(err)
 	}
 	e.Adopt(c.table)

@@ -54,6 +54,9 @@ func (x *Expiry) Tick() {
 	x.removed = map[ring.Slot][]message.Item{}
 	more := x.records.EachExpired(x.view.Now().Mono, MaxExpired, func(e *session.Entry) (again int64) {
 		x.step.TickSoon() // there may be more
+		if x.store.MayOutlive(e) {
+			return x.view.Now().Mono + int64(time.Second)
+		}
 		if e.Dead {
 			return x.removeTombstone(e)
 		}

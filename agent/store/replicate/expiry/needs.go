@@ -32,6 +32,7 @@ type records interface {
 }
 
 type store interface {
+	MayOutlive(e *session.Entry) bool
 	AllPresent() bool
 	Bury(e *session.Entry)
 	Counts(e *session.Entry) bool

@@ -1,122 +1,114 @@
 package replica
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// maxClockError is how many milliseconds a wall clock may be off before its stamps
-// are corrected.
-const maxClockError = 1000
+const (
+	// maxClockError is how many milliseconds a machine's clock may be off before it is corrected.
+	maxClockError = 1000
+	// readingLife is how long the clock of a member that is down or gone still counts.
+	readingLife = 5 * time.Minute
+)
 
-// Clock is a hybrid logical clock (S4). It corrects the wall clock of this member
-// if that differs a lot from those of most members: in merges, stamps from the
-// future would always win, and stamps from the past always lose.
+// Clock finds the cluster's time, which is the median of the members' clocks (C1). Only it and the Driver see what
+// this machine's clock shows.
+//
+// It holds each clock as an epoch: what that showed when this member's Mono was 0, in Unix milliseconds. An epoch
+// stays the same until its clock is set.
 type Clock struct {
-	hlc       uint64
-	ahead     map[ring.Incarnation]int64 // ms: another member's wall clock minus this one's Mono
-	offset    int64                      // ms, added to Wall in stamps
-	rival     int64                      // ms: the other offset in the middle, if the clocks are evenly split
-	measured  int64                      // ms: Wall minus Mono at the last measurement
-	corrected int64                      // ms: the same at the last correction
-	correctAt int64
+	hlc    uint64
+	own    int64 // the epoch of this machine's clock
+	others map[member.ID]reading
+	offset int64 // ms, from own to the cluster's time
+	rival  int64 // the same to the other clock in the middle, if there is an even number
+
+	hasMajority bool // it knows the clocks of most members
 }
 
-// epoch returns what the wall clock showed when Mono was 0. It changes when the clock is set.
-func epoch(t Time) int64 { return t.Wall - t.Mono/1e6 }
+// reading is the epoch of another member's clock, and when it was read.
+type reading struct{ epoch, at int64 }
 
-// Offset returns the correction of the wall clock; 0 while it agrees with those of
-// most members.
-func (c *Clock) Offset() time.Duration { return time.Duration(c.offset) * time.Millisecond }
-
-// See advances the clock past a stamp from another member.
-func (c *Clock) See(hlc uint64) { c.hlc = max(c.hlc, hlc) }
-
-// Latest returns the time of the newest stamp that the clock has seen or made.
-func (c *Clock) Latest() time.Time { return session.TimeOf(c.hlc) }
-
-// WallTime returns the time, which differs by at most maxClockError from that of most members.
-func (s *Store) WallTime() time.Time { return time.UnixMilli(s.view.now.Wall + s.Clock.offset) }
-
-// Stamp returns the next stamp.
-func (s *Store) Stamp() session.Stamp {
-	c := &s.Clock
-	c.hlc = max(c.hlc+1, uint64(max(0, s.view.now.Wall+c.offset))<<16)
-	return session.Stamp{HLC: c.hlc, Num: s.view.self.Num}
-}
-
-// StampAbove returns a write's stamp: the one from when it entered the cluster, which may be zero, but above all that
-// it replaces (W8). That is rec, which may be nil, the flush with some stamp, and settled deletions.
-func (s *Store) StampAbove(entered, flushed uint64, rec *session.Record) session.Stamp {
-	stamp := entered
-	if stamp == 0 {
-		stamp = s.Stamp().HLC
-	}
-	stamp = max(stamp, s.Absence.settled+1, flushed+1)
-	if rec != nil {
-		stamp = max(stamp, rec.Newest()+1)
-	}
-	s.Clock.See(stamp)
-	return session.Stamp{HLC: stamp, Num: s.view.self.Num}
-}
-
-// Measure takes how far another member's wall clock was ahead of this one's when a
-// connection was made.
-func (c *Clock) Measure(s *View, peer ring.Incarnation, ahead time.Duration) {
-	if m := s.table.Member(peer.Num); m == nil || m.Incarnation() != peer || peer == s.self {
-		return
-	}
-	if c.ahead == nil {
-		c.ahead = map[ring.Incarnation]int64{}
-	}
-	// Compared with Mono, since that does not jump if this member's clock is set.
-	c.measured = epoch(s.now)
-	c.ahead[peer] = ahead.Milliseconds() + c.measured
-	c.correct(s)
-}
-
-// Tick corrects the clock once a second, and at once if it was set.
-func (c *Clock) Tick(s *View) {
-	if c.correctAt <= s.now.Mono || isOff(epoch(s.now)-c.corrected) {
-		c.correctAt = s.now.Mono + 1e9
-		c.correct(s)
-	}
-}
+func epochOf(t Time) int64 { return t.Wall - t.Mono/1e6 }
 
 func isOff(ms int64) bool { return ms > maxClockError || ms < -maxClockError }
 
-// correct takes the median of all clocks. This member's counts as it was at the last measurement, since
-// the others know no later state. Of two clocks in the middle it takes the one nearer to its own, so that
-// in a cluster of two neither follows the other.
-func (c *Clock) correct(s *View) {
-	var offsets []int64
-	c.corrected = epoch(s.now)
-	for i := range s.table.Members {
-		m := &s.table.Members[i]
-		if ahead, ok := c.ahead[m.Incarnation()]; ok && m.State != ring.Down && m.Num != s.self.Num {
-			offsets = append(offsets, ahead-c.corrected)
+func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// Offset returns the correction of this machine's clock; 0 while it agrees with those of most members.
+func (c *Clock) Offset() time.Duration { return milliseconds(c.offset) }
+
+// Lead returns how far this machine's clock is ahead of those of at least half of the members.
+func (c *Clock) Lead() time.Duration { return -milliseconds(cmp.Or(c.offset, c.rival)) }
+
+// WallTime returns the cluster's time.
+func (s *Store) WallTime() time.Time { return time.UnixMilli(s.view.now.Wall) }
+
+// dateOf returns the cluster's time at a moment of Mono, in Unix milliseconds.
+func (s *Store) dateOf(at int64) int64 { return s.view.now.Wall - s.view.now.Since(at).Milliseconds() }
+
+// readClock takes the machine's time for a step. If its clock has been set, that is only one vote.
+func (s *Store) readClock(t Time) {
+	c, own := &s.Clock, epochOf(t)
+	moved := own - cmp.Or(c.own, own)
+	c.own, s.view.now = own, Time{Mono: t.Mono, Wall: t.Wall + c.offset}
+	if isOff(moved) {
+		c.offset, s.view.now.Wall = c.offset-moved, s.view.now.Wall-moved
+		s.CompareClocks()
+	}
+}
+
+// OnPeerClock takes how far another member's clock is ahead of this machine's.
+func (s *Store) OnPeerClock(id member.ID, ahead time.Duration) {
+	c := &s.Clock
+	if c.others == nil {
+		c.others = map[member.ID]reading{}
+	}
+	isFirst := len(c.others) == 0
+	if id != s.view.ID {
+		c.others[id] = reading{epoch: c.own + ahead.Milliseconds(), at: s.view.now.Mono}
+	}
+	if s.CompareClocks(); isFirst {
+		s.DropOldHints()
+	}
+}
+
+// CompareClocks finds the cluster's time again. It is called for each reading and each table.
+func (s *Store) CompareClocks() {
+	c, table := &s.Clock, s.view.table
+	maps.DeleteFunc(c.others, func(id member.ID, r reading) bool {
+		m := table.ByID(id)
+		return (m == nil || m.State == ring.Down) && s.view.now.Since(r.at) > readingLife
+	})
+	epochs := []int64{c.own}
+	for id, r := range c.others {
+		if table.ByID(id) != nil {
+			epochs = append(epochs, r.epoch)
 		}
 	}
-	for peer := range c.ahead {
-		if m := s.table.Member(peer.Num); m == nil || m.Incarnation() != peer {
-			delete(c.ahead, peer)
-		}
+	slices.Sort(epochs)
+	c.hasMajority = len(table.Members) > 0 && 2*len(epochs) > len(table.Members)
+	likely := c.own + c.offset
+	if s.doubtsDowntime() {
+		likely = s.correctDowntime(epochs)
 	}
-	c.offset, c.rival = 0, 0
-	if len(offsets) == 0 {
-		return
-	}
-	offsets = append(offsets, c.measured-c.corrected)
-	slices.Sort(offsets)
-	near, far := offsets[(len(offsets)-1)/2], offsets[len(offsets)/2]
-	if max(far, -far) < max(near, -near) {
+	// Of two in the middle, it takes the nearer one. So even in a cluster of two, one clock cannot move the time.
+	near, far := epochs[(len(epochs)-1)/2], epochs[len(epochs)/2]
+	if milliseconds(far-likely).Abs() < milliseconds(near-likely).Abs() {
 		near, far = far, near
 	}
-	c.rival = far
-	if isOff(near) {
-		c.offset = near
+	if c.rival = far - c.own; !isOff(near - c.own) {
+		near = c.own
+	}
+	step := near - c.own - c.offset
+	c.offset, s.view.now.Wall = c.offset+step, s.view.now.Wall+step
+	if milliseconds(step).Abs() > ClockAllowance {
+		s.step.out.Redate = true
 	}
 }

@@ -11,20 +11,23 @@ import (
 
 // Driver changes a member's View. Only the Node has it.
 type Driver struct {
-	view *View
-	step *Step
+	view  *View
+	step  *Step
+	store *Store
 }
 
-// SetTime sets the time outside a step.
+// SetTime sets the time before the first step.
 func (d Driver) SetTime(t Time) { d.view.now = t }
 
-// Begin begins a step that fills out. It reports whether the process was paused since the last one.
+// Begin begins a step that fills out. t is the machine's time, and the step gets the cluster's. It reports
+// whether the process was paused since the last step.
 func (d Driver) Begin(t Time, out *Out) (paused bool) {
 	v := d.view
 	gap := t.Since(v.now.Mono)
-	v.now, d.step.out, d.step.firstSend = t, out, len(out.Sends)
+	d.step.out, d.step.firstSend = out, len(out.Sends)
+	d.store.readClock(t)
 	if v.started.Wall == 0 {
-		v.started, v.standing = t, standing.Start(t.Mono)
+		v.started, v.standing = v.now, standing.Start(t.Mono)
 	} else if paused = gap > v.Params.Pause; paused {
 		v.standing.OnPause(gap)
 	}

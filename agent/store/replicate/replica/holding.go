@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -17,13 +19,20 @@ const (
 
 // Loaded describes the records that this process has taken over from the one before.
 type Loaded struct {
-	Lacks    ring.SlotSet // Of these slots it has at most the hinted records.
-	Crashed  bool         // The process before has ended without saving.
-	Outdated bool         // The records are older than tombstones are kept.
+	Lacks    ring.SlotSet  // Of these slots it has at most the hinted records.
+	Crashed  bool          // The process before has ended without saving.
+	Outdated bool          // That process has found the records too old already.
+	Age      time.Duration // since it has ended
 }
 
 // SetLoaded says what this process has loaded.
 func (s *Store) SetLoaded(l Loaded) { s.loaded = l }
+
+// IsOutdated reports whether the loaded records are older than tombstones are kept. Without a leader they are not
+// served then: a write would revive a session that others have deleted (E2).
+func (s *Store) IsOutdated() bool {
+	return s.loaded.Outdated || s.loaded.Age >= s.view.Params.Tombstone
+}
 
 // Holds returns what this member's records of a slot are worth.
 func (s *Store) Holds(h ring.Slot) Holding {
@@ -41,7 +50,7 @@ func (s *Store) HoldsLoaded(h ring.Slot) Holding {
 	table := s.view.table
 	me := table.Member(s.view.Sender().Num)
 	switch {
-	case !table.Slots[h].InSyncHas(me.Incarnation()), s.loaded.Lacks.Has(h), s.loaded.Outdated:
+	case !table.Slots[h].InSyncHas(me.Incarnation()), s.loaded.Lacks.Has(h), s.IsOutdated():
 		return Leftovers
 	case s.loaded.Crashed && !me.IsContinuedBy(s.Journal.Store()):
 		return Partial

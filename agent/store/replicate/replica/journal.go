@@ -135,7 +135,7 @@ func flagsOf(e *session.Entry) byte {
 
 // AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
 func (s *Store) AppendRecords(b []byte, t Time, h ring.Slot, which func(*session.Entry) bool) []byte {
-	s.view.now, s.step.out = t, &Out{Log: b}
+	s.view.now.Mono, s.step.out = t.Mono, &Out{Log: b}
 	s.Records.Each(h, func(e *session.Entry) bool {
 		if which(e) {
 			s.logStored(e)
@@ -230,7 +230,7 @@ func (l loader) record(r *codec.Reader) (id session.ID, err error) {
 	switch kind {
 	case logPut:
 		flags := r.Byte()
-		u := session.ReadUpdate(r, writtenAt)
+		u := session.ReadUpdate(r, writtenAt+int64(l.downtime.length())) // a wrong clock must not end the results of operations (W7)
 		if r.Err() != nil {
 			return "", nil
 		}

@@ -18,6 +18,7 @@ type Store struct {
 	Absence Absence
 
 	loaded     Loaded
+	downtime   downtime
 	activeAt   *int64 // nil: not yet
 	hints      []Hint
 	hintsKept  int              // their number after the last search for those that are done
@@ -38,7 +39,7 @@ func newStore(v *View, step *Step) *Store {
 }
 
 // OnAlone begins a new generation, since this member begins to serve alone.
-func (s *Store) OnAlone() { s.timesAlone, s.aloneSince = s.timesAlone+1, s.WallTime().UnixMilli() }
+func (s *Store) OnAlone() { s.timesAlone, s.aloneSince = s.timesAlone+1, s.view.now.Mono }
 
 // Put stores rec as the session's record and logs it. e is the session's entry, or nil if it
 // has none. delta is the update that led from the present record to rec, if there is one.
@@ -104,14 +105,13 @@ func (s *Store) MayCreate(h ring.Slot, id session.ID) bool {
 	case parts.Named, parts.Own:
 		return true
 	case s.view.IsAlone() && !s.view.IsOpen(h) && s.view.IsNamed():
-		return parts.Issued.UnixMilli() >= s.aloneSince-standing.Patience.Milliseconds()-1000
+		return parts.Issued.UnixMilli() >= s.dateOf(s.aloneSince)-standing.Patience.Milliseconds()-1000
 	}
-	isYoung := func(offset int64) bool {
-		age := time.UnixMilli(s.view.now.Wall + offset).Sub(parts.Issued)
+	isYoung := func(ahead int64) bool {
+		age := time.UnixMilli(s.view.now.Wall + ahead).Sub(parts.Issued)
 		return age <= min(s.view.Defaults.TTL, s.ttl)+MaxClockSkew && age >= -MaxClockSkew
 	}
-	s.Clock.Tick(s.view)
-	return isYoung(s.Clock.offset) || isYoung(s.Clock.rival)
+	return isYoung(0) || isYoung(s.Clock.rival-s.Clock.offset)
 }
 
 // Gen returns the generation of the version after rec.

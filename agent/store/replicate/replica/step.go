@@ -14,7 +14,7 @@ import (
 // Time is a moment on the clocks of one member.
 type Time struct {
 	Mono int64 // nanoseconds on a clock that never jumps
-	Wall int64 // Unix milliseconds; only for stamps and for people
+	Wall int64 // Unix milliseconds; the machine's where a Node gets it, and the cluster's in a View
 }
 
 // Since returns how long ago the moment at was, given as Mono.
@@ -70,6 +70,7 @@ type Out struct {
 	Backend []BackendCall  // to the store that has all sessions, if they are not kept by the members
 	Ended   []Ended
 	Jobs    []Job
+	Redate  bool // the dates in the log do not fit the cluster's time any more, so it needs a dump (C3)
 }
 
 // Job is work that takes too long for a step. Run is called outside the steps, and reads the member's state only
@@ -122,4 +123,5 @@ func (o *Out) Reset() {
 	clear(o.Jobs)
 	o.Sends, o.Answers, o.Leader, o.Table = o.Sends[:0], o.Answers[:0], o.Leader[:0], nil
 	o.Log, o.Logged, o.Backend, o.Ended, o.Jobs = o.Log[:0], 0, o.Backend[:0], o.Ended[:0], o.Jobs[:0]
+	o.Redate = false
 }

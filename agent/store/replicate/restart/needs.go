@@ -23,6 +23,7 @@ type store interface {
 	DropOldHints()
 	Holds(h ring.Slot) replica.Holding
 	HoldsLoaded(h ring.Slot) replica.Holding
+	IsOutdated() bool
 	Remove(e *session.Entry)
 	RenewHints(which func(*session.Entry) bool)
 	SetLoaded(l replica.Loaded)

@@ -75,6 +75,7 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 		return Manifest{}, false
 	}
 	m := r.found
+	m.Outdated = r.store.IsOutdated()
 	if me.Boot == r.view.Boot {
 		m = Manifest{}
 	} else if !me.IsContinuedBy(ring.Store(m.Run)) {
@@ -120,17 +121,15 @@ func (r *Restart) hasExpired(e *session.Entry) bool {
 	return !e.Dead && e.Deadline != 0 && r.view.Now().Mono > e.LatestDeadline()
 }
 
-// OnLoad takes the age of the records that were loaded last. Without a leader, those older than
-// tombstones are not served: a write would revive a session that others have deleted (E2).
+// OnLoad takes the age of the records that were loaded last.
 func (r *Restart) OnLoad(age time.Duration) {
-	r.found.Outdated = age >= r.view.Params.Tombstone
-	r.describeLoaded()
+	r.describeLoaded(age)
 	// The limit keeps ids that are dated after RanUntil within what members accept.
 	r.ranUntil = time.UnixMilli(min(r.clock.Latest().UnixMilli(), r.view.Now().Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
 }
 
-func (r *Restart) describeLoaded() {
-	r.store.SetLoaded(replica.Loaded{Lacks: r.found.Lacks, Crashed: r.found.Crashed, Outdated: r.found.Outdated})
+func (r *Restart) describeLoaded(age time.Duration) {
+	r.store.SetLoaded(replica.Loaded{Lacks: r.found.Lacks, Crashed: r.found.Crashed, Outdated: r.found.Outdated, Age: age})
 }
 
 // RanUntil returns a time that had passed when this process started, whatever its clock says. The ids that it
@@ -144,9 +143,8 @@ func (r *Restart) RanUntil() time.Time {
 
 // Restore takes the manifest of the process before, after its records were loaded.
 func (r *Restart) Restore(m Manifest, age time.Duration) {
-	m.Outdated = m.Outdated || age >= r.view.Params.Tombstone
 	r.found, r.restored = m, true
-	r.describeLoaded()
+	r.describeLoaded(age)
 	for h := ring.Slot(0); h < ring.Slots && !m.Logged; h++ {
 		if m.PassedOn.Has(h) {
 			r.records.EachLiving(h, func(e *session.Entry) bool {

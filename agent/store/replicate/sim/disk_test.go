@@ -33,6 +33,7 @@ type disk struct {
 	busy    bool
 	flight  []logged // being written
 	dump    dump
+	rewrite bool
 
 	unwanted   bool  // session.durability is "memory" now
 	full       int64 // the disk is full until then
@@ -51,6 +52,7 @@ type wal struct {
 type logged struct {
 	records []byte
 	at      int64
+	date    time.Time // of an entry, by its member
 }
 
 func (l *wal) next() int { return l.first + len(l.entries) }
@@ -118,7 +120,7 @@ func (p *disk) load() {
 			list, whole = list[:min(p.damagedAt, len(list))], false
 		}
 		for _, e := range list {
-			if err := h.node.Load(h.time(), e.records, time.Duration(w.now-e.at)); err != nil {
+			if err := h.load(e, list[len(list)-1].date); err != nil {
 				w.check.fail("m%d cannot read its own log: %v", h.idx, err)
 			}
 		}
@@ -157,7 +159,7 @@ func (p *disk) append(upto uint64, records []byte) {
 	if p.upto = upto; !p.open {
 		return
 	}
-	p.pending = append(p.pending, logged{slices.Clone(records), p.h.w.now})
+	p.pending = append(p.pending, logged{records: slices.Clone(records), at: p.h.w.now})
 	if !p.busy {
 		p.later(0, p.next)
 	}
@@ -182,6 +184,10 @@ func (p *disk) next() {
 		p.write(func() {})
 	case d.on:
 		p.dumped()
+	case p.rewrite:
+		p.h.node.BeginDump()
+		p.rewrite, p.dump = false, dump{on: true}
+		p.next()
 	case len(p.pending) > 0:
 		p.write(func() {
 			if p.h.w.chance(0.002) {
@@ -214,7 +220,7 @@ func (p *disk) write(then func()) {
 			p.fail()
 			return
 		}
-		p.wal.add(p.flight, p.h.w)
+		p.wal.add(p.flight, p.h)
 		p.flight = nil
 		then()
 		p.h.synced(upto)
@@ -222,11 +228,12 @@ func (p *disk) write(then func()) {
 	})
 }
 
-func (l *wal) add(waiting []logged, w *world) {
+func (l *wal) add(waiting []logged, h *host) {
+	w := h.w
 	if len(waiting) == 0 {
 		return
 	}
-	entry := logged{at: w.now}
+	entry := logged{at: w.now, date: h.date()}
 	for _, x := range waiting {
 		entry.records = append(entry.records, x.records...)
 		for _, u := range w.load.users {
@@ -321,7 +328,7 @@ func (p *disk) end() {
 	if p.wal == nil || p.full > p.h.w.now {
 		return
 	}
-	p.wal.add(append(p.flight, p.pending...), p.h.w)
+	p.wal.add(append(p.flight, p.pending...), p.h)
 	p.flight, p.pending = nil, nil
 	p.wal.synced = p.wal.next()
 	p.clean = p.label != (ring.Store{}) && !p.dump.rebuild
@@ -333,7 +340,7 @@ func (p *disk) crash(power bool) {
 	w := p.h.w
 	if p.wal != nil && len(p.flight) > 0 {
 		n := []int{0, len(p.flight), w.rng.IntN(len(p.flight) + 1)}[w.rng.IntN(3)]
-		p.wal.add(p.flight[:n], w)
+		p.wal.add(p.flight[:n], p.h)
 		if n > 0 && n < len(p.flight) {
 			w.stats["torn"]++
 		}
@@ -344,7 +351,7 @@ func (p *disk) crash(power bool) {
 			l.entries = l.entries[:int(w.between(int64(max(l.synced, l.first)), int64(l.next())))-l.first]
 		}
 	}
-	p.runs++
+	p.runs, p.rewrite = p.runs+1, false
 	p.wal, p.open, p.pending, p.flight, p.busy, p.dump = nil, false, nil, nil, false, dump{}
 	if w.chance(0.3) {
 		p.keepBackup()
@@ -412,6 +419,10 @@ func (q *fsyncGate) waits(after uint64) bool { return q.closed && after > q.sync
 func (h *host) writeLog() {
 	if len(h.out.Log) > 0 {
 		h.disk.append(h.out.Logged, h.out.Log)
+	}
+	if h.out.Redate {
+		h.disk.rewrite = true
+		h.disk.later(0, h.disk.next)
 	}
 	if h.gate.doubt {
 		m := h.node.Table().Member(h.node.Self().Num)

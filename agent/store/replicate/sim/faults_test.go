@@ -195,10 +195,13 @@ func rebalance(w *world, h *host, d int64) {
 	w.raft.ask(leader.Rebalance{})
 }
 
-// setClock sets the wall clock, by less than the tolerance for the issue time of ids.
+// setClock sets a clock of the minority, or else any clock by less than the tolerance for the issue time of ids.
 func setClock(w *world, h *host, d int64) {
-	if w.longAbsence || w.backend {
-		return // ids and deadlines there depend on clocks that agree
+	if w.wrongClocks {
+		w.clocks.jump()
+	}
+	if w.wrongClocks || w.longAbsence || w.backend || w.disk {
+		return // ids and deadlines there depend on most clocks being right
 	}
 	w.count("clock m%d for %v", h.idx, d)
 	h.wallOff = max(min(h.wallOff+w.between(-120_000, 120_000), 200_000), -200_000)

@@ -27,6 +27,13 @@ type mutation struct {
 type edit struct{ file, old, new string }
 
 var mutations = []mutation{
+	{"commands go by the machine's clock (C1)", "clocks", "", []edit{{"store/replicate/run/env.go",
+		"Wall: now.Wall,", "Wall: now.Wall - ws.store.(*replica.Store).Clock.Offset().Milliseconds(),"}, {"store/replicate/run/env.go",
+		"import (", "import (\n\"github.com/rondel-project/rondel/agent/store/replicate/replica\""}}},
+	{"the downtime goes by the machine's clock (C2)", "TestSim_restartWithWrongClocks", "", []edit{{"store/replicate/replica/downtime.go",
+		"return s.view.now.Mono < s.downtime.until", "return false"}}},
+	{"sessions expire before the clocks are compared (C2)", "TestSim_restartWithWrongClocks", "", []edit{{"store/replicate/replica/downtime.go",
+		"return ends && at <= now", "return !ends && at <= now"}}},
 	{"a member with two bad links is not sick (L2b)", "TestSim_oneSickMember", "", []edit{{"ring/leader/sickness.go",
 		"len(against[worst]) >= 2", "len(against[worst]) >= 200"}}},
 	{"any number of members are held (L2c)", "TestSim_sicknessAnywhere", "", []edit{{"ring/leader/sickness.go",

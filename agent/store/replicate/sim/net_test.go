@@ -141,6 +141,7 @@ func (n *network) post(h *host, l packet) {
 		if !r.up || r.boot != l.to.Boot {
 			return // the connection was to another process
 		}
+		r.greet(h)
 		b := bytes.Clone(l.bytes)
 		msg, err := n.decoder.Decode(b, r.mono())
 		if err != nil {
@@ -268,6 +269,7 @@ func (n *network) toLeader(h *host, m ring.Message) {
 		if !r.up || r.boot != boot || r.lead == nil {
 			return // the connection was to another process
 		}
+		r.greet(h)
 		switch m := msg.(type) {
 		case *ring.Renew:
 			r.lead.step(leader.Renewed{Renew: m})
@@ -311,6 +313,7 @@ func (n *network) control(h *host, to leader.Peer, m ring.Message) {
 		if !r.up || r.boot != to.Boot {
 			return
 		}
+		r.greet(h)
 		if g, ok := msg.(*ring.Grant); ok && g.To.Boot == r.boot {
 			w.check.grant(r, g)
 		}

@@ -484,6 +484,7 @@ func (g *gossip) tick() {
 			h.foundAt = w.now
 		}
 		h.leader = r.leader
+		h.greet(w.hosts[r.leader])
 		if h.lead != nil && h.lead.number < r.term && w.chance(0.5) {
 			h.lead = nil
 		}

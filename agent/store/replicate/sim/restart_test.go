@@ -18,8 +18,7 @@ import (
 // savedFile is what an orderly stop leaves for the next process.
 type savedFile struct {
 	manifest restart.Manifest
-	records  []byte
-	at       int64
+	logged
 }
 
 // askOthers tells the processes in reach that this one stops, and returns those that do not.
@@ -42,7 +41,7 @@ func (h *host) save() {
 	if !ok || h.w.backend {
 		return
 	}
-	h.saved = &savedFile{manifest: m, at: h.w.now}
+	h.saved = &savedFile{manifest: m, logged: logged{at: h.w.now, date: h.date()}}
 	for s := range ring.Slot(ring.Slots) {
 		h.saved.records = h.node.Restart.AppendSlot(h.saved.records, h.time(), &m, s)
 	}
@@ -54,11 +53,12 @@ func (h *host) loadSaved() {
 	if h.saved = nil; f == nil || h.cached == nil {
 		return
 	}
-	age := time.Duration(h.w.now - f.at)
-	if err := h.node.Load(h.time(), f.records, age); err != nil {
-		h.w.check.fail("m%d cannot read what it has saved: %v", h.idx, err)
+	if len(f.records) > 0 {
+		if err := h.load(f.logged, f.date); err != nil {
+			h.w.check.fail("m%d cannot read what it has saved: %v", h.idx, err)
+		}
 	}
-	h.node.Restart.Restore(f.manifest, age)
+	h.node.Restart.Restore(f.manifest, max(time.UnixMilli(h.time().Wall).Sub(f.date), 0))
 }
 
 // cart is a session or a Redis key of a visitor who sends one request after the other.

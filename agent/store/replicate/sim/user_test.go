@@ -54,6 +54,11 @@ func (u *user) request() *session.Request {
 		return u.command("SET K 1 PX %d")
 	case u.isKey && u.w.chance(0.2):
 		return u.command("SET K " + fmt.Sprint(u.w.now) + " XX PX %d")
+	case u.isKey && u.w.wrongClocks && !u.w.backend && u.w.clocks.rng.IntN(3) == 0:
+		u.w.clocks.dateUntil = u.w.now + 3*sc
+		req := u.command("PEXPIREAT K %d")
+		req.Commands[0][2] = fmt.Append(nil, wallBase+(u.w.now+int64(userTTL))/ms)
+		return req
 	case u.isKey:
 		return u.command("PEXPIRE K %d")
 	case !u.created:
@@ -134,6 +139,10 @@ func (u *user) visit() {
 			u.lastUse = w.now + int64(w.params().OpBudget)
 		}
 		u.unsure = u.unsure || r == nil || r.Status == session.UnknownOutcome
+		if u.unsure && u.isKey && string(req.Commands[0][0]) == "PEXPIREAT" { // it may still undo later renewals
+			w.at(100*ms, -1, u.begin)
+			return
+		}
 		u.onUse(r, began)
 	})
 }
@@ -200,7 +209,7 @@ func (u *user) onChange(r *session.Response) {
 // checkStored is V18 for an external store: its deadline is that of a renewal, by the clock of some member.
 func (u *user) checkStored() {
 	w := u.w
-	if !w.backend || u.unsure || w.storage.sessions[u.id] == nil || w.storage.sessions[u.id].Dead {
+	if !w.backend || u.unsure || w.clocks.hasMisled || w.storage.sessions[u.id] == nil || w.storage.sessions[u.id].Dead {
 		return
 	}
 	w.stats["stored"]++
@@ -215,6 +224,7 @@ func (u *user) checkEarly(r *session.Response, end int64) {
 	w := u.w
 	switch {
 	case u.usedLate, !w.refuse && w.partitions, u.alone != nil && !u.alone.alive(w), w.isStale(r, u.slot, u.epoch):
+	case w.clocks.hasMisled:
 	case u.isKey && w.split: // a key is missing wherever no replica answers (S2, S9)
 	case end+w.uncoveredClockError() < u.used+int64(userTTL)*985/1000:
 		w.check.fail("V7: %s ends %v early", short(u.id), dur(u.used+int64(userTTL)-end))
@@ -222,7 +232,7 @@ func (u *user) checkEarly(r *session.Response, end int64) {
 }
 
 // uncoveredClockError returns by how much two wall clocks differ beyond the allowance. Only the deadlines in an external
-// store depend on them.
+// store depend on them. The hours by which a minority is off excuse nothing.
 func (w *world) uncoveredClockError() int64 {
 	if !w.backend {
 		return 0
@@ -238,7 +248,7 @@ func (w *world) uncoveredClockError() int64 {
 // key that was never renewed.
 func (u *user) checkLate(end int64) {
 	w, margin := u.w, userTTL/4
-	if u.unsure {
+	if u.unsure || w.clocks.hasMisled {
 		return
 	}
 	if !u.renews || w.backend {
@@ -278,7 +288,7 @@ func (u *user) onDelay(encoded []byte, made int64) {
 // checkReplicas is V14: when a use is acknowledged, a takeover by any in-sync replica would allow for it.
 func (u *user) checkReplicas(r *session.Response) {
 	w, slot := u.w, &u.w.raft.table.Slots[u.slot]
-	if w.backend || w.split || slot.Owner != r.Owner {
+	if w.backend || w.split || w.clocks.hasMisled || slot.Owner != r.Owner {
 		return
 	}
 	for _, o := range w.hosts {

@@ -52,6 +52,7 @@ type scenario struct {
 	backend         bool          // sessions are in an external store
 	alwaysLoad      bool          // and are loaded for each request
 	syncEverySecond bool          // fsync = "everysec": a power failure loses the last writes
+	wrongClocks     bool          // those of a minority are hours off, and jump
 	replicas        uint8         // beside the owner
 	shortSteps      bool          // slots with a few records count as large
 	tombstoneRoom   int64         // and half as much for sessions; 0: neither has a limit
@@ -99,6 +100,9 @@ func (s scenario) String() string {
 	if s.claims {
 		mode += ", claims"
 	}
+	if s.wrongClocks {
+		mode += ", clocks"
+	}
 	return fmt.Sprintf("seed %d (%s, %d members)", s.seed, mode, s.members)
 }
 
@@ -117,6 +121,7 @@ type world struct {
 	load    load
 	check   checker
 	storage storage
+	clocks  clocks
 	stats   map[string]int
 	split   bool   // a member has served alone, or may have stood in for a stalled slot
 	trace   uint64 // changes with every step: equal traces mean equal runs
@@ -165,6 +170,7 @@ func newWorld(s scenario) *world {
 		w.hosts = append(w.hosts, h)
 		w.byID[h.id] = i
 	}
+	w.clocks.init(w)
 	w.storage = storage{w: w, sessions: map[session.ID]*backend.Session{}}
 	w.check.init(w)
 	w.load.init(w)
@@ -247,6 +253,7 @@ type host struct {
 	rate    float64 // of its clock
 	offset  int64
 	wallOff int64 // milliseconds
+	clock   hostClock
 	fsync   int64 // how long its sick disk takes; 0: it is healthy
 
 	node       *replicate.Node
@@ -276,7 +283,7 @@ type host struct {
 func (h *host) mono() int64 { return h.offset + int64(float64(h.w.now)*h.rate) }
 
 func (h *host) time() replica.Time {
-	return replica.Time{Mono: h.mono(), Wall: wallBase + h.w.now/ms + h.wallOff}
+	return replica.Time{Mono: h.mono(), Wall: wallBase + h.w.now/ms + h.wallOff + h.clock.wrongBy}
 }
 
 // awake reports whether the process runs and is not paused.
@@ -288,6 +295,7 @@ func (h *host) start() {
 	h.granted, h.reads, h.writes, h.gate = 0, 0, 0, fsyncGate{closed: h.disk != nil}
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
 	h.gossip.init(h)
+	h.startClock()
 	h.node = replicate.NewNode(replica.Config{
 		ID: h.id, Boot: h.boot, Params: w.params(), External: w.backendID() != [16]byte{}, Seed: w.rng.Uint64(), Run: w.execute, RunBatch: w.runBatch,
 		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20, MaxMemory: w.tombstoneRoom / 2, TombstoneRoom: w.tombstoneRoom},
@@ -324,6 +332,7 @@ func (h *host) crash(power bool) {
 	if h.disk != nil {
 		h.disk.checkLog()
 	}
+	h.clock.offset = h.date().UnixMilli() - h.time().Wall
 	h.up, h.node, h.lead, h.paused = false, nil, nil, 0
 	if w := h.w; w.raft.leader == h.idx {
 		w.raft.leader, w.raft.lost = -1, w.now+w.between(600*ms, 1500*ms)
@@ -344,6 +353,7 @@ func (h *host) step(f func(replica.Time, *replica.Out)) {
 	f(h.time(), &h.out)
 	t := h.node.Table()
 	w.addToTrace(h.idx, int(t.Epoch), len(h.out.Sends), len(h.out.Answers), len(h.out.Leader))
+	h.checkTime()
 	w.check.checkStep(h)
 	if h.out.Table != nil {
 		h.cached = h.out.Table
@@ -401,18 +411,6 @@ func (h *host) answer(a *replica.Answer) {
 		delete(h.calls, handle)
 		done(a)
 	}
-}
-
-// measureClock reports to the Node another member's wall clock, as a new connection does.
-func (h *host) measureClock() {
-	o := h.w.hosts[h.w.rng.IntN(len(h.w.hosts))]
-	if o == h || !o.awake() || !h.w.net.linked(h.idx, o.idx) {
-		return
-	}
-	peer, ahead := o.node.Self(), o.time().Wall-h.time().Wall
-	h.step(func(t replica.Time, out *replica.Out) {
-		h.node.PeerClock(t, peer, time.Duration(ahead)*time.Millisecond, out)
-	})
 }
 
 func (w *world) params() replica.Params {

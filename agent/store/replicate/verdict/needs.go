@@ -21,6 +21,7 @@ type store interface {
 	Counts(e *session.Entry) bool
 	Holds(h ring.Slot) replica.Holding
 	MayCreate(h ring.Slot, id session.ID) bool
+	MayOutlive(e *session.Entry) bool
 }
 
 type peers interface {

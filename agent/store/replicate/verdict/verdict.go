@@ -52,6 +52,11 @@ func (j *Judge) Of(o *request.Op) (Verdict, *session.Entry) {
 // decide returns the verdict for a session of a slot that this member serves. e is nil if it has no record. The first
 // case that applies counts.
 func (j *Judge) decide(h ring.Slot, id session.ID, e *session.Entry, isWrite bool) Verdict {
+	// A clock that is ahead must not end the session (C2).
+	if e != nil && !e.Dead && j.store.MayOutlive(e) {
+		return CannotTell
+	}
+
 	// The owner of an open slot has every acknowledged write (N3).
 	if j.view.IsOpen(h) {
 		if e == nil {

@@ -1,0 +1,221 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// clocks has the machines whose clocks may be hours off.
+type clocks struct {
+	w        *world
+	rng      *rand.Rand // of its own, so that a seed has the same faults with any clocks
+	minority []*host
+	// hasMisled says that a member has served or logged by a wrong time, since it knew no majority of right clocks.
+	hasMisled bool
+	dateUntil int64 // a command with a date may still run
+}
+
+// hostClock is the state of one machine's clock.
+type hostClock struct {
+	wrongBy int64 // milliseconds
+	offset  int64 // the correction that its last process had
+	isRight map[*host]bool
+	greeted map[member.Boot]bool
+}
+
+// wrongTime is how many milliseconds a time is off at least, if it comes from the minority.
+const wrongTime = 600_000
+
+func isWrong(date time.Time, now int64) bool {
+	return date.Sub(time.UnixMilli(wallBase+now/ms)).Abs() > wrongTime*time.Millisecond
+}
+
+func (c *clocks) init(w *world) {
+	c.w, c.rng = w, rand.New(rand.NewPCG(w.seed, 0xc10c))
+	if w.wrongClocks && w.members > 2 {
+		for _, i := range c.rng.Perm(w.members)[:1+c.rng.IntN((w.members-1)/2)] {
+			c.minority = append(c.minority, w.hosts[i])
+		}
+	}
+	for _, h := range w.hosts {
+		if w.disk || w.wrongClocks && !w.backend { // dates are only as exact as the right clocks agree
+			h.wallOff /= 100
+		}
+	}
+}
+
+// set gives a machine the right time, or that of some zone.
+func (c *clocks) set(h *host) {
+	h.clock.wrongBy = []int64{0, -9, -1, 1, 1, 9}[c.rng.IntN(6)] * time.Hour.Milliseconds()
+	c.w.count("clock m%d by %v", h.idx, h.clock.wrongBy*ms)
+}
+
+func (c *clocks) jump() {
+	if len(c.minority) > 0 {
+		c.set(c.minority[c.rng.IntN(len(c.minority))])
+	}
+}
+
+// startClock is called at the start of a process, which then probes another member five times a second.
+func (h *host) startClock() {
+	c, boot := &h.w.clocks, h.boot
+	h.clock.isRight, h.clock.greeted = map[*host]bool{}, map[member.Boot]bool{}
+	if !slices.Contains(c.minority, h) {
+		return
+	}
+	c.set(h)
+	var probe func()
+	probe = func() {
+		if h.up && h.boot == boot {
+			h.readClock(h.w.hosts[c.rng.IntN(len(h.w.hosts))])
+			h.w.at(200*ms, h.idx, probe)
+		}
+	}
+	h.w.at(200*ms, h.idx, probe)
+}
+
+// measureClock is the same for all members, but less often.
+func (h *host) measureClock() { h.readClock(h.w.hosts[h.w.rng.IntN(len(h.w.hosts))]) }
+
+// greet has two processes compare their clocks, if this is their first connection.
+func (h *host) greet(o *host) {
+	if o.awake() && h.awake() && !h.clock.greeted[o.boot] {
+		h.clock.greeted[o.boot], o.clock.greeted[h.boot] = true, true
+		h.tellClock(o)
+		o.tellClock(h)
+	}
+}
+
+func (h *host) readClock(o *host) {
+	if o.awake() && h.w.net.linked(h.idx, o.idx) {
+		h.tellClock(o)
+	}
+}
+
+func (h *host) tellClock(o *host) {
+	if o == h {
+		return
+	}
+	h.clock.isRight[o] = o.clock.wrongBy == 0
+	ahead := time.Duration(o.time().Wall-h.time().Wall) * time.Millisecond
+	h.step(func(t replica.Time, out *replica.Out) { h.node.PeerClock(t, o.id, ahead, out) })
+}
+
+// date returns the time by which the member dates what it writes.
+func (h *host) date() time.Time {
+	if h.node == nil {
+		return time.UnixMilli(h.time().Wall + h.clock.offset)
+	}
+	if now := h.node.Now(); now.Wall != 0 {
+		return time.UnixMilli(now.Wall + (h.mono()-now.Mono)/ms)
+	}
+	return time.UnixMilli(h.time().Wall)
+}
+
+// load gives a new process some of what an earlier one has written.
+func (h *host) load(x logged, newest time.Time) error {
+	if isWrong(x.date, x.at) && len(x.records) > 32 { // any session takes more
+		h.w.clocks.mislead()
+	}
+	return h.node.Load(h.time(), x.records, h.node.Store.AgeOf(h.time(), x.date, newest))
+}
+
+func (c *clocks) mislead() {
+	if !c.hasMisled {
+		c.hasMisled = true
+		c.w.stats["misled"]++
+	}
+}
+
+// checkTime is V22: a member has the right time if most of the clocks that it knows are right.
+func (h *host) checkTime() {
+	if !isWrong(h.node.Store.WallTime(), h.w.now) {
+		return
+	}
+	lead := -1 // of the right clocks
+	if h.clock.wrongBy == 0 {
+		lead = 1
+	}
+	for o, isRight := range h.clock.isRight {
+		switch {
+		case h.node.Table().ByID(o.id) == nil:
+		case isRight:
+			lead++
+		default:
+			lead--
+		}
+	}
+	stats := h.node.Stats()
+	switch {
+	case lead > 0:
+		h.w.check.fail("V22: m%d has the time %v", h.idx, h.node.Store.WallTime())
+	case len(h.out.Backend) > 0:
+		h.w.clocks.mislead()
+	case stats.Reads+stats.Writes == h.reads+h.writes:
+	case h.w.now < h.w.clocks.dateUntil, h.node.Now().Wall < wallBase: // a clock that is behind hides the downtime
+		h.w.clocks.mislead()
+	}
+}
+
+// V7 and V18 when all members stop or crash, and return one by one within a minute.
+func TestSim_restartWithWrongClocks(t *testing.T) { eachSeed(t, 4, restartWithWrongClocks) }
+
+func restartWithWrongClocks(seed uint64) *world {
+	o := &outage{world: newWorld(scenario{
+		seed: seed, members: []int{3, 3, 5}[seed%3], disk: seed%2 == 0, refuse: seed%5 == 0, wrongClocks: true,
+		replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour,
+	})}
+	o.run(5 * sc)
+	for i := range 12 {
+		o.visit(i%2 == 0)
+	}
+	o.shop()
+	// These have their time left when the last member stops, and none when the first returns.
+	var brief []session.ID
+	for i := range 6 {
+		brief = append(brief, o.load.mint(ring.Slot(64*i)))
+		if r := o.do(&session.Request{Kind: session.Create, ID: brief[i], TTL: 60 * time.Second}); r.Status != session.OK {
+			o.check.fail("a session is not created: %s", r.Code)
+		}
+	}
+	for up := o.running(); len(up) > 0; up = o.running() {
+		if o.disk {
+			up[0].crash(true)
+			continue
+		}
+		o.rng.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
+		o.stopTogether(up[:1+o.rng.IntN(len(up))])
+		o.run(o.now + o.between(2*sc, 4*sc))
+	}
+	o.run(o.now + 80*sc)
+	for _, i := range o.rng.Perm(o.members) {
+		h := o.hosts[i]
+		h.start()
+		h.step(func(t replica.Time, out *replica.Out) { h.node.Adopt(t, h.cached, out) })
+		o.run(o.now + o.between(0, 6*sc))
+		if c := o.carts[o.rng.IntN(len(o.carts))]; !o.disk || !c.id.IsKey() { // after a crash, keys wait for nobody (S9)
+			o.read(c)
+		}
+	}
+	if bad := o.rest(); bad != "" {
+		o.check.fail("V8: %s", bad)
+	}
+	for _, c := range o.carts {
+		if !o.check.over() && !o.read(c) {
+			o.check.fail("V12: a cart cannot be read after all members have returned")
+		}
+	}
+	for _, id := range brief {
+		if r := o.do(&session.Request{Kind: session.Get, ID: id}); !o.check.over() && r.Status != session.NotFound {
+			o.check.fail("V18: a session has outlived the downtime by %v", r.Left)
+		}
+	}
+	return o.world
+}

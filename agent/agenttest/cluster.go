@@ -48,6 +48,7 @@ type Cluster struct {
 	silent  []netip.Addr    // where members were that lost their power and have moved
 	moves   map[string]byte // how often a member has come to another address
 
+	clocks  sync.Map   // how far each is ahead
 	mu      sync.Mutex // guards members
 	members []*Member  // the last process of each name
 }
@@ -223,12 +224,17 @@ func (c *Cluster) addrOf(name string) netip.Addr {
 
 // clock returns the bubble's time, with the member's error of the wall clock.
 func (c *Cluster) clock(name string) func() replica.Time {
-	ahead := c.o.ahead[name]
+	c.clocks.LoadOrStore(name, c.o.ahead[name])
 	return func() replica.Time {
 		now := time.Now()
+		set, _ := c.clocks.Load(name)
+		ahead := set.(time.Duration)
 		return replica.Time{Mono: int64(time.Hour + now.Sub(c.start)), Wall: now.Add(ahead).UnixMilli()}
 	}
 }
+
+// SetClock is ClockAhead for a machine that has started.
+func (c *Cluster) SetClock(name string, ahead time.Duration) { c.clocks.Store(name, ahead) }
 
 func (c *Cluster) config(m *Member) config.Runtime {
 	cfg := defaults(c.t, m.Name)

@@ -162,3 +162,41 @@ func TestWrongClock_allAreSet(t *testing.T) {
 		wantTimeLeft(t, c, written)
 	})
 }
+
+// The log then ends with dates from the future or the past.
+func TestWrongClock_restartsAgainBeforeItMeetsOthers(t *testing.T) {
+	for _, off := range []time.Duration{time.Hour, -9 * time.Hour} {
+		t.Run(off.String(), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := withKeys(t, 3, config.Disk)
+				written := time.Now()
+				restartAll(c, config.Disk, func() {
+					c.SetClock("m1", off)
+					c.Restart("m1", true)
+					<-time.After(10 * time.Second)
+					dialPort(t, c, "m1").want("SET new 1", "OK")
+					c.Crash("m1")
+					c.SetClock("m1", 0)
+				})
+				wantTimeLeft(t, c, written)
+			})
+		})
+	}
+}
+
+func TestWrongClock_behindByLessThanTheDowntime(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := withKeys(t, 3, config.Disk)
+		written := time.Now()
+		for _, m := range c.Members() {
+			c.Crash(m.Name)
+		}
+		<-time.After(20 * time.Minute)
+		c.SetClock("m2", -19*time.Minute-30*time.Second)
+		for _, name := range []string{"m1", "m2", "m3"} {
+			c.Restart(name, true)
+		}
+		c.WaitHealthy(time.Minute)
+		wantTimeLeft(t, c, written)
+	})
+}

@@ -130,8 +130,12 @@ func (s *Sessions) sweep(ctx context.Context) error {
 	}
 }
 
-// endedBefore returns the time before which a session has to have ended to be deleted.
-func (s *Sessions) endedBefore() time.Time { return s.WallTime().Add(-s.tombstone) }
+// endedBefore returns the time before which a session has to have ended to be deleted. If half of the
+// clocks are earlier than the cluster's time, they count: it would delete living sessions.
+func (s *Sessions) endedBefore() time.Time {
+	f := s.Figures()
+	return s.WallTime().Add(-s.tombstone - max(f.Lead+f.Clock, 0))
+}
 
 // listBackend lists the sessions in the store, without the agents' own records of locks and learned ids.
 func (s *Sessions) listBackend(ctx context.Context, f session.Filter) (all []session.Summary, err error) {

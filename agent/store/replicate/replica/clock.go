@@ -29,7 +29,8 @@ type Clock struct {
 	offset int64 // ms, from own to the cluster's time
 	rival  int64 // the same to the other clock in the middle, if there is an even number
 
-	hasMajority bool // it knows the clocks of most members
+	known       int  // clocks of members, this one's included
+	hasMajority bool // these are most members
 }
 
 // reading is the epoch of another member's clock, and when it was read.
@@ -70,13 +71,10 @@ func (s *Store) OnPeerClock(id member.ID, ahead time.Duration) {
 	if c.others == nil {
 		c.others = map[member.ID]reading{}
 	}
-	isFirst := len(c.others) == 0
 	if id != s.view.ID {
 		c.others[id] = reading{epoch: c.own + ahead.Milliseconds(), at: s.view.now.Mono}
 	}
-	if s.CompareClocks(); isFirst {
-		s.DropOldHints()
-	}
+	s.CompareClocks()
 }
 
 // CompareClocks finds the cluster's time again. It is called for each reading and each table.
@@ -93,12 +91,25 @@ func (s *Store) CompareClocks() {
 		}
 	}
 	slices.Sort(epochs)
-	c.hasMajority = len(table.Members) > 0 && 2*len(epochs) > len(table.Members)
+	knewNone := c.known <= 1
+	c.known, c.hasMajority = len(epochs), table.Epoch != 0 && 2*len(epochs) > len(table.Members)
 	likely := c.own + c.offset
-	if s.doubtsDowntime() {
-		likely = s.correctDowntime(epochs)
+	if d := &s.downtime; d.inDoubt {
+		s.correctDowntime(epochs)
+		if likely = d.epoch; d.inDoubt { // what is logged meanwhile fits the dates that the log has
+			epochs = []int64{likely}
+		}
+		if knewNone && c.known > 1 {
+			s.DropOldHints()
+		}
 	}
-	// Of two in the middle, it takes the nearer one. So even in a cluster of two, one clock cannot move the time.
+	s.follow(epochs, likely)
+}
+
+// follow takes the median of some sorted clocks as the cluster's time. Of two in the middle, it takes the one nearer
+// to a likely time. So even in a cluster of two, one clock cannot move the time.
+func (s *Store) follow(epochs []int64, likely int64) {
+	c := &s.Clock
 	near, far := epochs[(len(epochs)-1)/2], epochs[len(epochs)/2]
 	if milliseconds(far-likely).Abs() < milliseconds(near-likely).Abs() {
 		near, far = far, near

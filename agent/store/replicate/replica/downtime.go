@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
@@ -12,57 +13,66 @@ import (
 const CompareFor = time.Minute
 
 // downtime is the time between the newest loaded record and this process. At first only this machine's clock tells
-// it, so it ends no session before the clocks are compared (C2).
+// it, so it ends no session before the clocks are compared (C2). Its times are epochs, as in Clock.
 type downtime struct {
-	loadedAt int64
-	until    int64 // when the comparison ends
-	least    int64 // the epoch by which there was no downtime
-	epoch    int64 // the one by which the loaded records have aged
+	loadedAt int64 // Mono
+	inDoubt  bool
+	first    int64 // by this epoch the first records were written at loadedAt
+	last     int64 // the same of the last ones: there was no downtime
+	epoch    int64 // by this one they have aged
 }
 
-func (d *downtime) length() time.Duration { return milliseconds(d.epoch - d.least) }
+func (d *downtime) length() time.Duration { return milliseconds(max(d.epoch-d.last, 0)) }
 
 // AgeOf returns the age of records that are about to be loaded. newest is the date of the last ones.
 func (s *Store) AgeOf(t Time, written, newest time.Time) time.Duration {
 	d := &s.downtime
-	if d.until == 0 {
-		d.least = newest.UnixMilli() - t.Mono/1e6
-		d.epoch = max(epochOf(t), d.least)
+	if !d.inDoubt {
+		d.first, d.last = written.UnixMilli()-t.Mono/1e6, newest.UnixMilli()-t.Mono/1e6
+		d.epoch, d.inDoubt = max(epochOf(t), d.last), true
 	}
-	d.loadedAt, d.until = t.Mono, t.Mono+int64(CompareFor)
+	d.loadedAt = t.Mono
 	return max(time.UnixMilli(d.epoch+t.Mono/1e6).Sub(written), 0)
 }
 
-func (s *Store) doubtsDowntime() bool { return s.view.now.Mono < s.downtime.until }
-
-// MayOutlive reports whether a record's time is over only by a downtime that is still in doubt.
+// MayOutlive reports whether a record has expired, or is outdated, only by a downtime that is still in doubt.
 func (s *Store) MayOutlive(e *session.Entry) bool {
 	d, now := &s.downtime, s.view.now.Mono
-	if !s.doubtsDowntime() || e.Born > d.loadedAt || e.IsFlushed() {
+	if !d.inDoubt || e.Born > d.loadedAt || e.IsFlushed() {
 		return false
 	}
 	at, ends := e.Ends()
-	return ends && at <= now && now < at+int64(d.length())
+	return ends && at <= now && now < at+int64(d.length()) || s.IsOutdated() && !s.loaded.Outdated && !s.Counts(e)
 }
 
-// correctDowntime goes by the earliest of some sorted clocks, and returns that. It leaves out those by which the
-// records come from the future. Most clocks are right, so any majority has one by which no session ends early.
-func (s *Store) correctDowntime(epochs []int64) int64 {
-	d, earliest := &s.downtime, s.downtime.least
-	for _, epoch := range epochs {
-		if epoch >= d.least-maxClockError {
-			earliest = max(epoch, d.least)
-			break
-		}
+// TickDowntime ends the doubt when its time is over, or this process begins to serve.
+func (s *Store) TickDowntime() {
+	if s.downtime.inDoubt {
+		s.CompareClocks()
 	}
-	if isOff(earliest - d.epoch) {
-		s.shiftLoaded(milliseconds(d.epoch - earliest))
-		d.epoch = earliest
+}
+
+// correctDowntime ages the loaded records by one of the known clocks, which are sorted.
+func (s *Store) correctDowntime(epochs []int64) {
+	d, median := &s.downtime, epochs[(len(epochs)-1)/2]
+	// Most clocks are right, so no session ends early by the earliest of a majority. One by which the records come from
+	// the future is behind.
+	epoch := d.last
+	if i := slices.IndexFunc(epochs, func(e int64) bool { return e >= d.last-maxClockError }); i >= 0 {
+		epoch = max(epochs[i], d.last)
 	}
-	if s.Clock.hasMajority {
-		d.until = 0
+	agreeing := len(slices.DeleteFunc(slices.Clone(epochs), func(e int64) bool { return isOff(e - median) }))
+	isDecided := s.view.table.Epoch != 0 && 2*agreeing > len(s.view.table.Members) || s.view.now.Since(d.loadedAt) >= CompareFor
+	// A process that serves has records of others among its own, which a later clock would age twice.
+	serves := s.view.self.Num != 0
+	if isDecided && (median < epoch || !serves) {
+		epoch = max(median, min(d.first, d.last))
 	}
-	return earliest
+	if isOff(epoch - d.epoch) {
+		s.shiftLoaded(milliseconds(d.epoch - epoch))
+		d.epoch = epoch
+	}
+	d.inDoubt = !isDecided && (!serves || !s.Clock.hasMajority)
 }
 
 // shiftLoaded makes all that was loaded younger by some time, which may be negative.

@@ -56,7 +56,7 @@ func (s *Store) IsOld(x Hint) bool {
 		return false
 	case s.view.IsAlone() && !s.view.IsNamed(): // a restarted process decides when it has contact again (S7)
 		return false
-	case s.doubtsDowntime() && len(s.Clock.others) == 0: // only this machine's clock says how old it is (C2)
+	case s.downtime.inDoubt && s.Clock.known <= 1: // only this machine's clock says how old it is (C2)
 		return false
 	}
 	return s.view.now.Since(x.Since) >= s.view.Params.Tombstone

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -17,9 +18,6 @@ type clocks struct {
 	w        *world
 	rng      *rand.Rand // of its own, so that a seed has the same faults with any clocks
 	minority []*host
-	// hasMisled says that a member has served or logged by a wrong time, since it knew no majority of right clocks.
-	hasMisled bool
-	dateUntil int64 // a command with a date may still run
 }
 
 // hostClock is the state of one machine's clock.
@@ -121,51 +119,62 @@ func (h *host) date() time.Time {
 
 // load gives a new process some of what an earlier one has written.
 func (h *host) load(x logged, newest time.Time) error {
-	if isWrong(x.date, x.at) && len(x.records) > 32 { // any session takes more
-		h.w.clocks.mislead()
+	if isWrong(x.date, x.at) {
+		h.w.mislead(func(u *user) bool { return bytes.Contains(x.records, []byte(u.id)) })
 	}
 	return h.node.Load(h.time(), x.records, h.node.Store.AgeOf(h.time(), x.date, newest))
 }
 
-func (c *clocks) mislead() {
-	if !c.hasMisled {
-		c.hasMisled = true
-		c.w.stats["misled"]++
+// mislead excuses the deadlines that a member has handled by a wrong time, when it knew no majority of right clocks.
+func (w *world) mislead(isAffected func(*user) bool) {
+	for _, u := range w.load.users {
+		if !u.isMisled && u.id != "" && isAffected(u) {
+			u.isMisled = true
+			w.stats["misled"]++
+		}
 	}
 }
 
-// checkTime is V22: a member has the right time if most of the clocks that it knows are right.
+// checkTime is V22: a member has the right time if it knows most clocks, and most of those are right.
 func (h *host) checkTime() {
+	if !h.w.wrongClocks {
+		return
+	}
+	known, right := 0, 0
+	count := func(o *host, isRight bool) {
+		if h.node.Table().ByID(o.id) != nil || o == h {
+			if known++; isRight {
+				right++
+			}
+		}
+	}
+	count(h, h.clock.wrongBy == 0)
+	for o, isRight := range h.clock.isRight {
+		count(o, isRight)
+	}
+	knowsMost := h.node.Table().Epoch != 0 && 2*known > len(h.node.Table().Members)
+	if h.clock.wrongBy < 0 && !knowsMost { // it hides the downtime
+		h.w.mislead(func(u *user) bool { return h.node.Serves(u.slot) })
+	}
 	if !isWrong(h.node.Store.WallTime(), h.w.now) {
 		return
 	}
-	lead := -1 // of the right clocks
-	if h.clock.wrongBy == 0 {
-		lead = 1
-	}
-	for o, isRight := range h.clock.isRight {
-		switch {
-		case h.node.Table().ByID(o.id) == nil:
-		case isRight:
-			lead++
-		default:
-			lead--
-		}
-	}
-	stats := h.node.Stats()
-	switch {
-	case lead > 0:
+	if 2*right > known && knowsMost {
 		h.w.check.fail("V22: m%d has the time %v", h.idx, h.node.Store.WallTime())
-	case len(h.out.Backend) > 0:
-		h.w.clocks.mislead()
-	case stats.Reads+stats.Writes == h.reads+h.writes:
-	case h.w.now < h.w.clocks.dateUntil, h.node.Now().Wall < wallBase: // a clock that is behind hides the downtime
-		h.w.clocks.mislead()
 	}
+	h.w.mislead(func(u *user) bool { return h.node.Serves(u.slot) && (h.w.backend || h.w.now < u.dateUntil) })
 }
 
 // V7 and V18 when all members stop or crash, and return one by one within a minute.
 func TestSim_restartWithWrongClocks(t *testing.T) { eachSeed(t, 4, restartWithWrongClocks) }
+
+// In this seed the last holder of some keys starts alone, and its clock says that they are older than tombstones.
+func TestSim_outdatedByAWrongClock(t *testing.T) {
+	t.Parallel()
+	if w := restartWithWrongClocks(107000123); len(w.check.broken) > 0 {
+		t.Error(w.check.broken)
+	}
+}
 
 func restartWithWrongClocks(seed uint64) *world {
 	o := &outage{world: newWorld(scenario{

@@ -31,7 +31,7 @@ var mutations = []mutation{
 		"Wall: now.Wall,", "Wall: now.Wall - ws.store.(*replica.Store).Clock.Offset().Milliseconds(),"}, {"store/replicate/run/env.go",
 		"import (", "import (\n\"github.com/rondel-project/rondel/agent/store/replicate/replica\""}}},
 	{"the downtime goes by the machine's clock (C2)", "TestSim_restartWithWrongClocks", "", []edit{{"store/replicate/replica/downtime.go",
-		"return s.view.now.Mono < s.downtime.until", "return false"}}},
+		"max(epochOf(t), d.last), true", "epochOf(t), false"}}},
 	{"sessions expire before the clocks are compared (C2)", "TestSim_restartWithWrongClocks", "", []edit{{"store/replicate/replica/downtime.go",
 		"return ends && at <= now", "return !ends && at <= now"}}},
 	{"a member with two bad links is not sick (L2b)", "TestSim_oneSickMember", "", []edit{{"ring/leader/sickness.go",

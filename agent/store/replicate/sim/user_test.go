@@ -30,6 +30,8 @@ type user struct {
 	firstEpoch uint64 // of the slot, before the first request
 	lastUse    int64  // no use has taken effect later
 	delayed    int64  // how long its deadline has been on the way to members and disks, which prolongs it
+	dateUntil  int64  // a command with a date may still run
+	isMisled   bool   // see world.mislead
 	unsure     bool   // a write may still take effect
 }
 
@@ -55,7 +57,7 @@ func (u *user) request() *session.Request {
 	case u.isKey && u.w.chance(0.2):
 		return u.command("SET K " + fmt.Sprint(u.w.now) + " XX PX %d")
 	case u.isKey && u.w.wrongClocks && !u.w.backend && u.w.clocks.rng.IntN(3) == 0:
-		u.w.clocks.dateUntil = u.w.now + 3*sc
+		u.dateUntil = u.w.now + 3*sc
 		req := u.command("PEXPIREAT K %d")
 		req.Commands[0][2] = fmt.Append(nil, wallBase+(u.w.now+int64(userTTL))/ms)
 		return req
@@ -209,7 +211,7 @@ func (u *user) onChange(r *session.Response) {
 // checkStored is V18 for an external store: its deadline is that of a renewal, by the clock of some member.
 func (u *user) checkStored() {
 	w := u.w
-	if !w.backend || u.unsure || w.clocks.hasMisled || w.storage.sessions[u.id] == nil || w.storage.sessions[u.id].Dead {
+	if !w.backend || u.unsure || u.isMisled || w.storage.sessions[u.id] == nil || w.storage.sessions[u.id].Dead {
 		return
 	}
 	w.stats["stored"]++
@@ -224,7 +226,7 @@ func (u *user) checkEarly(r *session.Response, end int64) {
 	w := u.w
 	switch {
 	case u.usedLate, !w.refuse && w.partitions, u.alone != nil && !u.alone.alive(w), w.isStale(r, u.slot, u.epoch):
-	case w.clocks.hasMisled:
+	case u.isMisled:
 	case u.isKey && w.split: // a key is missing wherever no replica answers (S2, S9)
 	case end+w.uncoveredClockError() < u.used+int64(userTTL)*985/1000:
 		w.check.fail("V7: %s ends %v early", short(u.id), dur(u.used+int64(userTTL)-end))
@@ -248,7 +250,7 @@ func (w *world) uncoveredClockError() int64 {
 // key that was never renewed.
 func (u *user) checkLate(end int64) {
 	w, margin := u.w, userTTL/4
-	if u.unsure || w.clocks.hasMisled {
+	if u.unsure || u.isMisled {
 		return
 	}
 	if !u.renews || w.backend {
@@ -288,7 +290,7 @@ func (u *user) onDelay(encoded []byte, made int64) {
 // checkReplicas is V14: when a use is acknowledged, a takeover by any in-sync replica would allow for it.
 func (u *user) checkReplicas(r *session.Response) {
 	w, slot := u.w, &u.w.raft.table.Slots[u.slot]
-	if w.backend || w.split || w.clocks.hasMisled || slot.Owner != r.Owner {
+	if w.backend || w.split || u.isMisled || slot.Owner != r.Owner {
 		return
 	}
 	for _, o := range w.hosts {

@@ -64,10 +64,10 @@ func (x *complaint) makeBad(now time.Duration, p *Params) {
 }
 
 // noteSilence makes the link to a member bad if none of its lease requests has come for two seconds, although
-// gossip sees it. It reports whether that is so for most of the others.
-func (c *Core) noteSilence(now time.Duration) (isMostly bool) {
+// gossip sees it. It reports whether this leader's links to most of the others are bad.
+func (c *Core) noteSilence(now time.Duration) (isMostlyBad bool) {
 	self := c.table.ByID(c.self)
-	running, quiet := 0, 0
+	running, bad := 0, 0
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
 		if self == nil || m == self || m.State == ring.Down || c.gossip.isDead(m) {
@@ -77,11 +77,11 @@ func (c *Core) noteSilence(now time.Duration) (isMostly bool) {
 		if c.silence(now, c.run(m.Num)) > 2*c.p.Heard {
 			c.run(self.Num).complaint(m.Incarnation(), silent).makeBad(now, &c.p)
 		}
-		if slices.ContainsFunc(c.run(self.Num).complaints, func(x complaint) bool { return x.about == m.Incarnation() && x.symptom == silent && x.isBad(now) }) {
-			quiet++
+		if slices.ContainsFunc(c.run(self.Num).complaints, func(x complaint) bool { return x.about == m.Incarnation() && x.isBad(now) }) {
+			bad++
 		}
 	}
-	return 2*quiet > running
+	return 2*bad > running
 }
 
 // silence returns for how long this leader has waited for a member's next lease request.
@@ -98,16 +98,16 @@ type link struct {
 
 // links returns the links that are bad, and all that were reported a moment ago. It forgets the complaints that are over.
 func (c *Core) links(now time.Duration) (bad, fresh []link) {
-	isMostlySilent := c.noteSilence(now)
+	isMostlyBad := c.noteSilence(now)
 	for i := range c.table.Members {
 		r := c.run(c.table.Members[i].Num)
 		r.complaints = slices.DeleteFunc(r.complaints, func(x complaint) bool {
 			return c.current(x.about) == nil || now-x.last > c.p.QuietFor && !x.isBad(now)
 		})
 		for _, x := range r.complaints {
-			l := link{r, c.current(x.about), x, isMostlySilent}
-			if x.symptom != silent { // it is no fault to wait for a member that the leader does not hear either
-				l.isShared = l.to.heard > x.last-c.p.Heard
+			l := link{r, c.current(x.about), x, isMostlyBad && c.table.Members[i].ID == c.self}
+			if x.symptom != silent { // it is no fault to wait for a member that a sound leader does not hear either
+				l.isShared = l.isShared || l.to.heard > x.last-c.p.Heard
 			}
 			if x.isBad(now) {
 				bad = append(bad, l)

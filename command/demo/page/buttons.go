@@ -110,7 +110,7 @@ func (p *Page) visit(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", errSilent
 	}
-	defer r.Body.Close()
+	defer func() { _ = r.Body.Close() }()
 	var cart struct{ Instance string }
 	if json.NewDecoder(r.Body).Decode(&cart) != nil || cart.Instance == "" {
 		return "", errSilent

@@ -163,25 +163,49 @@ func TestWrongClock_allAreSet(t *testing.T) {
 	})
 }
 
-// The log then ends with dates from the future or the past.
+// An operator sees the wrong date, sets the clock and restarts the agent. A log then ends with dates from the future.
 func TestWrongClock_restartsAgainBeforeItMeetsOthers(t *testing.T) {
-	for _, off := range []time.Duration{time.Hour, -9 * time.Hour} {
-		t.Run(off.String(), func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				c := withKeys(t, 3, config.Disk)
-				written := time.Now()
-				restartAll(c, config.Disk, func() {
-					c.SetClock("m1", off)
-					c.Restart("m1", true)
-					<-time.After(10 * time.Second)
-					dialPort(t, c, "m1").want("SET new 1", "OK")
-					c.Crash("m1")
-					c.SetClock("m1", 0)
+	for _, d := range []config.Durability{config.Memory, config.Disk} {
+		for _, off := range []time.Duration{time.Hour, 9 * time.Hour, -9 * time.Hour} {
+			t.Run(fmt.Sprint(d, ", ", off), func(t *testing.T) {
+				inBubble(t, func(t *testing.T) {
+					c := withKeys(t, 3, d)
+					written := time.Now()
+					restartAll(c, d, func() {
+						c.SetClock("m1", off)
+						m := c.Restart("m1", true)
+						<-time.After(10 * time.Second)
+						dialPort(t, c, "m1").want("SET new 1", "OK")
+						if health := string(m.Get("/v1/health/agent").Raw); strings.Contains(health, "that it was down for") != (off > 0) {
+							t.Errorf("health: %s", health)
+						}
+						c.Stop("m1")
+						c.SetClock("m1", 0)
+					})
+					wantTimeLeft(t, c, written)
 				})
-				wantTimeLeft(t, c, written)
 			})
-		})
+		}
 	}
+}
+
+func TestWrongClock_aReadDoesNotKeepTheDowntimeAway(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := withKeys(t, 3, config.Memory)
+		written := time.Now()
+		for _, name := range []string{"m3", "m2", "m1"} {
+			c.Stop(name)
+		}
+		<-time.After(2 * time.Minute)
+		c.SetClock("m1", -time.Hour)
+		c.Restart("m1", true)
+		<-time.After(10 * time.Second)
+		dialPort(t, c, "m1").want("GET brief", "1")
+		c.Restart("m2", true)
+		c.Restart("m3", true)
+		c.WaitHealthy(time.Minute)
+		wantTimeLeft(t, c, written)
+	})
 }
 
 func TestWrongClock_behindByLessThanTheDowntime(t *testing.T) {

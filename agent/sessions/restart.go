@@ -33,7 +33,7 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	if isSaved, err := s.endSlowStop(staying); isSaved {
 		return err
 	}
-	m, appendSlot := s.Save(staying)
+	m, date, appendSlot := s.Save(staying)
 	if appendSlot == nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	path, size := s.Dir.Path(datadir.Saved), 0
 	s.cacheTable()
 	s.reserve.Claim(path)
-	err := saved.Write(path, m, s.WallTime(), func(b []byte, h ring.Slot) []byte {
+	err := saved.Write(path, m, date, func(b []byte, h ring.Slot) []byte {
 		b = appendSlot(b, h)
 		size += len(b)
 		return b

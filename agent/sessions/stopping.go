@@ -120,7 +120,7 @@ func (s *Sessions) endSlowStop(staying []member.Boot) (isSaved bool, err error) 
 		return false, nil
 	}
 	s.stopFilling()
-	if !s.stop.file.IsFilled() || s.stop.failed.Load() != nil {
+	if !s.stop.file.IsFilled() || s.stop.failed.Load() != nil || s.Figures().Downtime > 0 {
 		_ = s.stop.file.Close() // it is written again
 		if s.stop.disk.Load() != nil {
 			s.SetStore(ring.Store{}, false)

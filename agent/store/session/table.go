@@ -159,15 +159,15 @@ func (t *Table) Extend(e *Entry, at int64) {
 	}
 }
 
-// Shift moves the times of a record that was loaded at some moment. A use since then may have renewed it, so its
-// deadline does not come nearer after one, and never moves beyond limit, which a renewal would give it.
+// Shift moves the times of a record that was loaded at some moment. A deadline that a use has renewed since then
+// does not come nearer, and none moves beyond limit, which a renewal would give it.
 func (t *Table) Shift(e *Entry, by time.Duration, loadedAt, limit int64) {
 	d := int64(by)
 	e.Born = min(e.Born+d, loadedAt)
 	switch {
 	case e.Used <= loadedAt:
 		e.Used = min(e.Used+d, loadedAt) // the order of uses stays
-	case d < 0:
+	case d < 0 && (e.Dead || e.Deadline-int64(e.TTL) > loadedAt-int64(time.Second)): // see isRoundedDown
 		return
 	}
 	if d > 0 && !e.Dead {

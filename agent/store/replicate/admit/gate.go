@@ -80,6 +80,8 @@ func (g *Gate) Admit(o *request.Op) {
 // pass runs an op whose session is prepared, if this member can tell what has become of that.
 func (g *Gate) pass(o *request.Op) {
 	switch known, e := g.judge.Of(o); {
+	case known == verdict.CannotTell && g.view.IsAlone() && g.store.DoubtedDowntime() > 0:
+		g.answers.Finish(o, message.Unavailable("not_certain", "this agent has restarted alone, and needs the other members or their clocks to answer for the session; try again"))
 	case known == verdict.CannotTell && g.view.IsAlone():
 		g.answers.Finish(o, message.Unavailable("not_certain", "this part of the cluster does not hold the session, and cannot ask the members that may; try again"))
 	case known == verdict.CannotTell: // the leader may find an owner in time

@@ -20,6 +20,7 @@ type records interface {
 }
 
 type store interface {
+	DoubtedDowntime() time.Duration
 	IsAway() bool
 }
 

@@ -42,9 +42,17 @@ func (e *Engine) logOffset(offset time.Duration) {
 	case (offset - e.offset).Abs() <= time.Second:
 		return
 	case offset != 0:
-		e.log.Warn("this machine's clock differs from those of most members, so sessions go by theirs", "offset", offset)
+		e.log.Warn("this machine's clock differs from those of most members, so sessions go by theirs", "ahead_by", -offset.Round(time.Second))
 	default:
 		e.log.Info("clock agrees with those of most members again")
 	}
 	e.offset = offset
+}
+
+// logDowntime logs once that a process serves alone, with a downtime that only its own clock has told it.
+func (e *Engine) logDowntime(doubted time.Duration) {
+	if doubted > time.Minute && !e.hasDoubted {
+		e.hasDoubted = true
+		e.log.Warn("sessions will expire by a downtime that only this machine's clock tells, unless most members are back within a minute of the start", "downtime", doubted.Round(time.Second))
+	}
 }

@@ -61,6 +61,7 @@ type Figures struct {
 	Leader   member.Number
 	Clock    time.Duration // correction of this machine's clock
 	Lead     time.Duration // see replica.Clock.Lead
+	Downtime time.Duration // see replica.Store.DoubtedDowntime
 }
 
 // MissingCopies counts for each member the sessions that this member serves and that lack
@@ -103,7 +104,7 @@ func (e *Engine) Leader() (num member.Number, term uint64) {
 // Figures returns the present figures.
 func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
-		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Store.Clock.Offset(), Lead: n.Store.Clock.Lead()}
+		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Store.Clock.Offset(), Lead: n.Store.Clock.Lead(), Downtime: n.Store.DoubtedDowntime()}
 		f.Leader, _ = n.Leader()
 		f.Away = n.Store.IsAway()
 		f.Held, f.Records, f.Bytes = n.Records.Total()

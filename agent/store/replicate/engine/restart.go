@@ -77,15 +77,19 @@ func (e *Engine) Manifest(staying []member.Boot) (m restart.Manifest, ok bool) {
 	return m, ok
 }
 
-// Save returns what this process saves, and a function that appends the records of a slot. That is nil if
+// Save returns what this process saves, its date, and a function that appends the records of a slot. That is nil if
 // this is not a member. The engine must not get requests or messages any more.
-func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) {
+//
+// A downtime that is still in doubt is left to the next process: the records are saved as of before it (C2).
+func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, date time.Time, appendSlot func([]byte, ring.Slot) []byte) {
 	m, ok := e.Manifest(staying)
 	if !ok {
-		return m, nil
+		return m, date, nil
 	}
-	return m, func(b []byte, h ring.Slot) []byte {
-		e.read(func(n *replicate.Node) { b = n.Restart.AppendSlot(b, e.clock(), &m, h) })
+	doubted := e.Figures().Downtime
+	return m, e.WallTime().Add(-doubted), func(b []byte, h ring.Slot) []byte {
+		at := replica.Time{Mono: e.clock().Mono - int64(doubted)}
+		e.read(func(n *replicate.Node) { b = n.Restart.AppendSlot(b, at, &m, h) })
 		return b
 	}
 }

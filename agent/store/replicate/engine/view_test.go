@@ -16,7 +16,7 @@ func TestMint_datesIDsAfterTheLoadedRecords(t *testing.T) {
 	c := newCluster(t, false)
 	id := c.create(0, time.Hour)
 	c.do(1, &session.Request{Kind: session.Patch, ID: id, Attrs: []session.Attr{{Name: "a", Value: []byte("1")}}})
-	_, appendSlot := c.engines[1].Save(nil)
+	_, _, appendSlot := c.engines[1].Save(nil)
 	records, stopped := appendSlot(nil, 0), time.UnixMilli(c.now.Wall)
 
 	c.now.Wall -= time.Minute.Milliseconds()

@@ -24,6 +24,14 @@ type downtime struct {
 
 func (d *downtime) length() time.Duration { return milliseconds(max(d.epoch-d.last, 0)) }
 
+// DoubtedDowntime returns the downtime while it is in doubt, and else 0.
+func (s *Store) DoubtedDowntime() time.Duration {
+	if !s.downtime.inDoubt {
+		return 0
+	}
+	return s.downtime.length()
+}
+
 // AgeOf returns the age of records that are about to be loaded. newest is the date of the last ones.
 func (s *Store) AgeOf(t Time, written, newest time.Time) time.Duration {
 	d := &s.downtime

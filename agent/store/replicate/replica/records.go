@@ -163,12 +163,12 @@ func (s *Store) StoredUpdate(e *session.Entry) *session.Update {
 }
 
 func (s *Store) timesOf(e *session.Entry) session.Times {
-	t := session.Times{Age: s.view.now.Since(e.Born)}
+	t := session.Times{Age: max(s.view.now.Since(e.Born), 0)}
 	if e.Deadline != 0 {
 		t.Left, t.Latest = s.TimeLeft(e), s.LatestOf(e)
 	}
 	if !e.Dead && s.sendsUses() {
-		t.Idle = s.view.now.Since(e.Used)
+		t.Idle = max(s.view.now.Since(e.Used), 0)
 	}
 	return t
 }

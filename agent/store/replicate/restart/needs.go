@@ -20,6 +20,7 @@ type records interface {
 
 type store interface {
 	AppendRecords(b []byte, t replica.Time, h ring.Slot, which func(*session.Entry) bool) []byte
+	DoubtedDowntime() time.Duration
 	DropOldHints()
 	Holds(h ring.Slot) replica.Holding
 	HoldsLoaded(h ring.Slot) replica.Holding

@@ -75,7 +75,7 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 		return Manifest{}, false
 	}
 	m := r.found
-	m.Outdated = r.store.IsOutdated()
+	m.Outdated = m.Outdated || r.store.IsOutdated() && r.store.DoubtedDowntime() == 0
 	if me.Boot == r.view.Boot {
 		m = Manifest{}
 	} else if !me.IsContinuedBy(ring.Store(m.Run)) {
@@ -108,7 +108,7 @@ func (r *Restart) IsLastHolder(staying []member.Boot) bool {
 	return ok && r.records.Hinted() > 0
 }
 
-// AppendSlot appends what is saved of a slot, as Store.Load reads it. It is called between steps.
+// AppendSlot appends what is saved of a slot, as Store.Load reads it, and as it was at a time. It is called between steps.
 func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot) []byte {
 	if m.Logged || m.PassedOn.Has(h) || m.Lacks.Has(h) && r.records.Hinted() == 0 {
 		return b

@@ -41,9 +41,10 @@ func (h *host) save() {
 	if !ok || h.w.backend {
 		return
 	}
-	h.saved = &savedFile{manifest: m, logged: logged{at: h.w.now, date: h.date()}}
+	doubted := h.node.Store.DoubtedDowntime()
+	h.saved = &savedFile{manifest: m, logged: logged{at: h.w.now - int64(doubted), date: h.date().Add(-doubted)}}
 	for s := range ring.Slot(ring.Slots) {
-		h.saved.records = h.node.Restart.AppendSlot(h.saved.records, h.time(), &m, s)
+		h.saved.records = h.node.Restart.AppendSlot(h.saved.records, replica.Time{Mono: h.mono() - int64(doubted)}, &m, s)
 	}
 }
 

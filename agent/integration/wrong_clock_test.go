@@ -224,3 +224,22 @@ func TestWrongClock_behindByLessThanTheDowntime(t *testing.T) {
 		wantTimeLeft(t, c, written)
 	})
 }
+
+func TestWrongClock_oneOfTwoRestarts(t *testing.T) {
+	for _, off := range []time.Duration{time.Hour, -time.Hour} {
+		t.Run(off.String(), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()))
+				c.Stop("m2")
+				c.SetClock("m2", off)
+				c.Restart("m2", true)
+				c.WaitHealthy(time.Minute)
+				for _, m := range c.Members() {
+					if ahead := time.Until(m.Sessions.WallTime()); ahead.Abs() > time.Second {
+						t.Errorf("%s is %v ahead", m.Name, ahead)
+					}
+				}
+			})
+		})
+	}
+}

@@ -83,7 +83,7 @@ func genMessage(t *rapid.T) Message {
 			}),
 		}
 	case KindGrant:
-		return &Grant{To: genHolder(t), Sent: rapid.Int64().Draw(t, "sent"), Leader: 2, Term: 8, Table: genDelta(t)}
+		return &Grant{To: genHolder(t), Sent: rapid.Int64().Draw(t, "sent"), Leader: 2, Term: 8, Table: genDelta(t), Stamp: rapid.Uint64().Draw(t, "stamp")}
 	case KindNotLeader:
 		return &NotLeader{Hint: member.ID(rapid.SampledFrom([]string{"", string(member.NewID())}).Draw(t, "hint"))}
 	case KindTableUpdate:

@@ -62,6 +62,8 @@ type Grant struct {
 	Settled uint64
 	// Forgotten is the highest of the members, so that it outlives each of them.
 	Forgotten uint64
+	// Stamp is the highest of the members, which shows a new process the cluster's time (C1). It needs Protocol7.
+	Stamp uint64
 }
 
 // NotLeader answers a Renew, or anything else meant for a leader, that reached

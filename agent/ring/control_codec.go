@@ -111,7 +111,7 @@ var decoders = map[Kind]func(reader) Message{
 	},
 	KindGrant: func(r reader) Message {
 		m := &Grant{To: r.incarnation(), Sent: int64(r.Uvarint()), Leader: r.num(), Term: r.Uvarint()}
-		has := r.Flags(2)
+		has := r.Flags(3)
 		if has&2 != 0 {
 			if m.Lease, m.Present, m.Settled, m.Forgotten = r.duration(), r.Bool(), r.Uvarint(), r.Uvarint(); m.Lease == 0 || m.Lease > LeaseTime {
 				r.Failf("a lease of %v", m.Lease)
@@ -119,6 +119,11 @@ var decoders = map[Kind]func(reader) Message{
 		}
 		if has&1 != 0 {
 			m.Table = r.delta()
+		}
+		if has&4 != 0 {
+			if m.Stamp = r.Uvarint(); m.Stamp == 0 {
+				r.Failf("no stamp, and marked")
+			}
 		}
 		return m
 	},
@@ -177,12 +182,15 @@ func (m *Grant) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(m.Sent))
 	b = binary.AppendUvarint(b, uint64(m.Leader))
 	b = binary.AppendUvarint(b, m.Term)
-	if b = append(b, codec.Flags(m.Table != nil, m.Lease != 0)); m.Lease != 0 {
+	if b = append(b, codec.Flags(m.Table != nil, m.Lease != 0, m.Stamp != 0)); m.Lease != 0 {
 		b = binary.AppendUvarint(codec.AppendBool(binary.AppendUvarint(b, uint64(m.Lease)), m.Present), m.Settled)
 		b = binary.AppendUvarint(b, m.Forgotten)
 	}
 	if m.Table != nil {
 		b = AppendDelta(b, m.Table)
+	}
+	if m.Stamp != 0 {
+		b = binary.AppendUvarint(b, m.Stamp)
 	}
 	return b
 }

@@ -132,13 +132,13 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 	if !ev.OK {
 		return
 	}
-	present := c.settle(now)
+	present, stamp := c.settle(now), c.highestStamp()
 	for _, m := range batch {
 		r := c.current(m.From)
 		if r == nil || c.table.Member(m.From.Num).State == ring.Down || c.deniesLease(now, r) {
 			continue
 		}
-		g := &ring.Grant{To: m.From, Sent: m.Sent, Term: c.term}
+		g := &ring.Grant{To: m.From, Sent: m.Sent, Term: c.term, Stamp: stamp}
 		if self := c.table.ByID(c.self); self != nil {
 			g.Leader = self.Num
 		}

@@ -35,6 +35,7 @@ func (n *Node) onGrant(g *ring.Grant) {
 		return
 	}
 	n.Store.SetActive(g.Sent)
+	n.Store.OnOthersStamp(g.Stamp)
 	n.Store.Absence.OnGrant(g, n.Now().Mono)
 	if wasAlone := n.driver.Standing().OnGrant(until, n.Now().Mono); wasAlone {
 		n.onContact()

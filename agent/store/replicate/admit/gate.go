@@ -67,6 +67,8 @@ func (g *Gate) Admit(o *request.Op) {
 	case v.LeaseOver():
 		// Another member may own the slot by now (N2), or have saved later changes (S10).
 		g.answers.Retry(o)
+	case g.store.WaitsForClock():
+		g.answers.Retry(o)
 	case !v.MayServe() && !v.IsOpen(h):
 		// A stand-in without a lease has no replicas that could confirm it (S1).
 		g.answers.Retry(o)

@@ -22,6 +22,7 @@ type records interface {
 type store interface {
 	DoubtedDowntime() time.Duration
 	IsAway() bool
+	WaitsForClock() bool
 }
 
 type peers interface {

@@ -28,9 +28,14 @@ type External struct {
 
 	loads  [ring.Slots]map[session.ID]*load
 	doubts [ring.Slots]uint64 // counts the saves whose outcome is unknown
-	// doubted is a stamp for each slot. No write with a later one has had such a save, here or at an earlier owner.
-	doubted [ring.Slots]uint64
+	// doubted is a stamp for each slot. No write with a later one has had such a save here, nor at an earlier
+	// owner if it is also later than changedAt. That is no date, since the clock may still be corrected.
+	doubted   [ring.Slots]uint64
+	changedAt [ring.Slots]int64
 }
+
+// othersLead is the second by which the stamps of other members may be ahead.
+const othersLead = 1000 << 16
 
 // NewExternal returns the committer of a member with an external store.
 func NewExternal(b replica.Base, answers *answer.Answers, ready *request.Ready) *External {
@@ -132,7 +137,7 @@ func (s *External) Abandon(h ring.Slot) {
 		s.end(w, Abandoned)
 	}
 	if s.view.Table().Slots[h].PrevEpoch != 0 {
-		s.doubted[h] = s.store.Stamp().HLC + 1000<<16 // the clocks of others may be a second ahead
+		s.doubted[h], s.changedAt[h] = s.store.LeastStamp()+othersLead, s.view.Now().Mono
 	}
 	loads := s.loads[h]
 	s.loads[h] = nil
@@ -155,7 +160,10 @@ func (s *External) Refusal(ring.Slot, int8) *session.Response { return nil }
 func (s *External) Holders(ring.Slot, session.ID) []member.Number { return nil }
 
 // IsInDoubt implements Committer.
-func (s *External) IsInDoubt(h ring.Slot, stamp uint64) bool { return stamp <= s.doubted[h] }
+func (s *External) IsInDoubt(h ring.Slot, stamp uint64) bool {
+	at := s.changedAt[h]
+	return stamp <= s.doubted[h] || at != 0 && stamp <= uint64(max(s.store.DateOf(at), 0))<<16+othersLead
+}
 
 // Abilities implements Committer.
 func (s *External) Abilities() Abilities { return Abilities{} }

@@ -34,6 +34,8 @@ type store interface {
 	Merge(a, b *session.Update) *session.Update
 	Put(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times, delta *session.Update) *session.Entry
 	PutLogged(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times) *session.Entry
+	DateOf(at int64) int64
+	LeastStamp() uint64
 	Stamp() session.Stamp
 	StoredUpdate(e *session.Entry) *session.Update
 	ToBackend(generation uint64, u *session.Update) *backend.Session

@@ -56,7 +56,7 @@ func (s *Store) Sides(h ring.Slot, e *session.Entry) session.Sides {
 	sides := session.Sides{Marks: s.MarksKeys(), Away: s.IsAway(), Settled: a.settled}
 	if sides.Away {
 		sides.Alone, sides.Blind, sides.Forgotten = s.view.IsAlone(), s.Holds(h) != Complete, a.forgotten
-		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.view.started.Mono) && e.Created > s.dateOf(s.view.started.Mono)
+		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.view.started.Mono) && e.Created > s.DateOf(s.view.started.Mono)
 	}
 	return sides
 }

@@ -21,6 +21,9 @@ const forever = 100 * 365 * 24 * time.Hour
 // MarksExactKeys reports whether an external store learns which keys were never renewed.
 func (s *View) MarksExactKeys() bool { return s.HasBackend() }
 
+// WaitsForClock reports whether this process may not use an external store yet, whose deadlines are dates (C1).
+func (s *Store) WaitsForClock() bool { return s.view.HasBackend() && !s.hasCheckedClock() }
+
 // ToBackend returns a session as the store keeps it.
 func (s *Store) ToBackend(generation uint64, u *session.Update) *backend.Session {
 	rec := u.Full

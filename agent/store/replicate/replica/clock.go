@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 const (
@@ -29,8 +30,10 @@ type Clock struct {
 	offset int64 // ms, from own to the cluster's time
 	rival  int64 // the same to the other clock in the middle, if there is an even number
 
-	known       int  // clocks of members, this one's included
-	hasMajority bool // these are most members
+	known       int     // clocks of members, this one's included
+	hasMajority bool    // these are most members
+	hasAgreed   bool    // most members have had its time once
+	othersStamp *uint64 // see OnOthersStamp; nil before the first lease
 }
 
 // reading is the epoch of another member's clock, and when it was read.
@@ -51,8 +54,8 @@ func (c *Clock) Lead() time.Duration { return -milliseconds(cmp.Or(c.offset, c.r
 // WallTime returns the cluster's time.
 func (s *Store) WallTime() time.Time { return time.UnixMilli(s.view.now.Wall) }
 
-// dateOf returns the cluster's time at a moment of Mono, in Unix milliseconds.
-func (s *Store) dateOf(at int64) int64 { return s.view.now.Wall - s.view.now.Since(at).Milliseconds() }
+// DateOf returns the cluster's time at a moment of Mono, in Unix milliseconds.
+func (s *Store) DateOf(at int64) int64 { return s.view.now.Wall - s.view.now.Since(at).Milliseconds() }
 
 // readClock takes the machine's time for a step. If its clock has been set, that is only one vote.
 func (s *Store) readClock(t Time) {
@@ -77,8 +80,26 @@ func (s *Store) OnPeerClock(id member.ID, ahead time.Duration) {
 	s.CompareClocks()
 }
 
+// OnOthersStamp takes the highest stamp of the members, or 0. If this process has only met clocks that disagree, that
+// shows it which time the cluster has had.
+func (s *Store) OnOthersStamp(hlc uint64) {
+	if s.Clock.hasAgreed {
+		return
+	}
+	if s.Clock.othersStamp = new(hlc); s.Clock.isGuided() {
+		s.compareClocks(epochOf(Time{Mono: s.view.now.Mono, Wall: session.TimeOf(hlc).UnixMilli()}))
+	}
+}
+
+func (c *Clock) isGuided() bool { return c.othersStamp != nil && *c.othersStamp>>16 != 0 }
+
+// hasCheckedClock reports whether most members have had this process's time, or a lease has told it theirs.
+func (s *Store) hasCheckedClock() bool { return s.Clock.hasAgreed || s.Clock.othersStamp != nil }
+
 // CompareClocks finds the cluster's time again. It is called for each reading and each table.
-func (s *Store) CompareClocks() {
+func (s *Store) CompareClocks() { s.compareClocks(s.Clock.own + s.Clock.offset) }
+
+func (s *Store) compareClocks(likely int64) {
 	c, table := &s.Clock, s.view.table
 	maps.DeleteFunc(c.others, func(id member.ID, r reading) bool {
 		m := table.ByID(id)
@@ -93,7 +114,7 @@ func (s *Store) CompareClocks() {
 	slices.Sort(epochs)
 	knewNone := c.known <= 1
 	c.known, c.hasMajority = len(epochs), table.Epoch != 0 && 2*len(epochs) > len(table.Members)
-	likely := c.own + c.offset
+	c.hasAgreed = c.hasAgreed || s.mostAgree(epochs)
 	if d := &s.downtime; d.inDoubt {
 		s.correctDowntime(epochs)
 		if likely = d.epoch; d.inDoubt { // what is logged meanwhile fits the dates that the log has
@@ -104,6 +125,13 @@ func (s *Store) CompareClocks() {
 		}
 	}
 	s.follow(epochs, likely)
+}
+
+// mostAgree reports whether some sorted clocks include those of most members, with the same time.
+func (s *Store) mostAgree(epochs []int64) bool {
+	median := epochs[(len(epochs)-1)/2]
+	agreeing := slices.DeleteFunc(slices.Clone(epochs), func(e int64) bool { return isOff(e - median) })
+	return s.view.table.Epoch != 0 && 2*len(agreeing) > len(s.view.table.Members)
 }
 
 // follow takes the median of some sorted clocks as the cluster's time. Of two in the middle, it takes the one nearer

@@ -69,8 +69,7 @@ func (s *Store) correctDowntime(epochs []int64) {
 	if i := slices.IndexFunc(epochs, func(e int64) bool { return e >= d.last-maxClockError }); i >= 0 {
 		epoch = max(epochs[i], d.last)
 	}
-	agreeing := len(slices.DeleteFunc(slices.Clone(epochs), func(e int64) bool { return isOff(e - median) }))
-	isDecided := s.view.table.Epoch != 0 && 2*agreeing > len(s.view.table.Members) || s.view.now.Since(d.loadedAt) >= CompareFor
+	isDecided := s.mostAgree(epochs) || s.view.now.Since(d.loadedAt) >= CompareFor
 	// A process that serves has records of others among its own, which a later clock would age twice.
 	serves := s.view.self.Num != 0
 	if isDecided && (median < epoch || !serves) {

@@ -75,7 +75,7 @@ const idleAfter = time.Minute
 func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.view.self.Num, Boot: l.view.Boot}, ID: l.view.ID, Sent: l.view.now.Mono, Epoch: l.view.table.Epoch, Store: l.store.Journal.Store(),
-		Stamp: l.store.leastStamp(), Hinted: l.store.Records.Hinted() > 0, Forgotten: l.store.Absence.forgotten,
+		Stamp: l.store.LeastStamp(), Hinted: l.store.Records.Hinted() > 0, Forgotten: l.store.Absence.forgotten,
 	}
 	if l.saved != (ring.Store{}) {
 		r.Store, r.Lacks = l.saved, l.lacks

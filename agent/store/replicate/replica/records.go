@@ -105,7 +105,7 @@ func (s *Store) MayCreate(h ring.Slot, id session.ID) bool {
 	case parts.Named, parts.Own:
 		return true
 	case s.view.IsAlone() && !s.view.IsOpen(h) && s.view.IsNamed():
-		return parts.Issued.UnixMilli() >= s.dateOf(s.aloneSince)-standing.Patience.Milliseconds()-1000
+		return parts.Issued.UnixMilli() >= s.DateOf(s.aloneSince)-standing.Patience.Milliseconds()-1000
 	}
 	isYoung := func(ahead int64) bool {
 		age := time.UnixMilli(s.view.now.Wall + ahead).Sub(parts.Issued)

@@ -19,11 +19,23 @@ func (s *Store) Stamp() session.Stamp {
 	return session.Stamp{HLC: c.hlc, Num: s.view.self.Num}
 }
 
-// leastStamp returns a stamp below all later ones. Stamps never go back, so it follows only a time that most clocks
+// EntryStamp returns the stamp of a write that enters the cluster here (W8). It is zero while this process has
+// not checked its clock, which leaves the stamp to the owner.
+func (s *Store) EntryStamp() uint64 {
+	if !s.hasCheckedClock() && !s.view.IsAlone() {
+		return 0
+	}
+	return s.Stamp().HLC
+}
+
+// LeastStamp returns a stamp below all later ones. Stamps never go back, so it follows only a time that most clocks
 // have reached: one from the future would decide all merges for hours.
-func (s *Store) leastStamp() uint64 {
+func (s *Store) LeastStamp() uint64 {
 	c := &s.Clock
-	if c.hlc++; c.hasMajority {
+	switch c.hlc++; {
+	case c.hasAgreed, c.hasMajority && c.isGuided():
+		c.See(uint64(max(0, s.view.now.Wall)) << 16)
+	case c.hasMajority:
 		c.See(uint64(max(0, s.view.now.Wall+min(c.rival-c.offset, 0))) << 16)
 	}
 	return c.hlc

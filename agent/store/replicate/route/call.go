@@ -18,7 +18,9 @@ type call struct {
 	req      *session.Request
 	slot     ring.Slot
 	deadline int64
-	stamp    uint64 // of a write, from when it entered the cluster
+	stamp    uint64 // of a write, from when it entered the cluster, or zero
+
+	isIdentified bool // see Router.identify
 
 	client  session.Waiter // nil: nobody needs the response, or this member is a relay
 	repeats bool           // The client starts the request again after a transient failure.

@@ -22,7 +22,7 @@ type records interface {
 
 type store interface {
 	Reference(e *session.Entry)
-	Stamp() session.Stamp
+	EntryStamp() uint64
 }
 
 type peers interface {

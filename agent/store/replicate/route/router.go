@@ -100,7 +100,7 @@ func (r *Router) prepare(c *call) *session.Response {
 	switch {
 	case c.isRelay() && c.sentEpoch != r.view.Table().Slots[c.slot].Epoch:
 		return message.Retry()
-	case !c.isRelay() && c.stamp == 0 && c.req.Kind.Mutates():
+	case !c.isRelay() && !c.isIdentified && c.req.Kind.Mutates():
 		return r.identify(c)
 	}
 	return nil
@@ -131,6 +131,7 @@ func (r *Router) validate(c *call) error {
 // the write too late.
 func (r *Router) identify(c *call) *session.Response {
 	now := r.view.Now().Mono
+	c.isIdentified = true
 	if c.req.AutoOp && r.numbers.Issued(c.req.Op) {
 		stamp, ok := r.numbers.Awaited(c.slot, c.req.Op, now)
 		if !ok {
@@ -139,7 +140,7 @@ func (r *Router) identify(c *call) *session.Response {
 		c.stamp = stamp
 		return nil
 	}
-	c.stamp = r.store.Stamp().HLC
+	c.stamp = r.store.EntryStamp()
 	if c.req.Op == (session.OpID{}) {
 		if !c.repeats { // it is the caller's request, so a copy gets the id
 			c.req = new(*c.req)

@@ -176,6 +176,14 @@ func TestSim_outdatedByAWrongClock(t *testing.T) {
 	}
 }
 
+// In this seed one of three members is down, and one with a wrong clock restarts and loads from an external store.
+func TestSim_wrongClockBesideOneRightOne(t *testing.T) {
+	t.Parallel()
+	if w := simulate(scenarioOf(107000853)); len(w.check.broken) > 0 {
+		t.Error(w.check.broken)
+	}
+}
+
 func restartWithWrongClocks(seed uint64) *world {
 	o := &outage{world: newWorld(scenario{
 		seed: seed, members: []int{3, 3, 5}[seed%3], disk: seed%2 == 0, refuse: seed%5 == 0, wrongClocks: true,

@@ -41,9 +41,10 @@ func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
 	return earns
 }
 
-// isRelapse reports whether a member has come back lately. In its first second, it may still go down for the silence before.
+// isRelapse reports whether a member has come back lately. In its first second, it may still go down for the silence
+// before, unless it has passed the tests of a hold.
 func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
-	return now-s.backAt > p.Heard && now-s.backAt < p.Relapse+s.hold
+	return (now-s.backAt > p.Heard || s.hold > 0) && now-s.backAt < p.Relapse+s.hold
 }
 
 // beginHold is called when a member was marked down. Each relapse doubles its hold. Members of the previous release

@@ -140,27 +140,35 @@ func pauseOnce(seed uint64) *world {
 }
 
 // V20: a member that comes and goes for ten minutes returns only a few times.
-func TestSim_flappingMember(t *testing.T) {
-	eachSeed(t, 100, func(seed uint64) *world {
-		w := newWorld(sickScenario(seed, 3))
-		w.run(3 * sc)
-		p, h := w.logIn(60), w.hosts[w.rng.IntN(3)]
-		p.at = slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o == h })
-		end, first, up := w.now+600*sc, len(w.raft.history), w.between(2*sc, 30*sc)
-		p.load(end)
-		for w.now < end && !w.check.over() {
-			isolate(w, h, 3*sc)
-			w.run(w.now + 3*sc + up)
+func TestSim_flappingMember(t *testing.T) { eachSeed(t, 100, flap) }
+
+// In this seed the member fails again in the first second after each hold.
+func TestSim_relapseJustAfterAHold(t *testing.T) {
+	t.Parallel()
+	if w := flap(107002004); len(w.check.broken) > 0 {
+		t.Error(w.check.broken)
+	}
+}
+
+func flap(seed uint64) *world {
+	w := newWorld(sickScenario(seed, 3))
+	w.run(3 * sc)
+	p, h := w.logIn(60), w.hosts[w.rng.IntN(3)]
+	p.at = slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o == h })
+	end, first, up := w.now+600*sc, len(w.raft.history), w.between(2*sc, 30*sc)
+	p.load(end)
+	for w.now < end && !w.check.over() {
+		isolate(w, h, 3*sc)
+		w.run(w.now + 3*sc + up)
+	}
+	returns := 0
+	for i := first; i < len(w.raft.history); i++ {
+		if w.raft.history[i-1].ByID(h.id).State == ring.Down && w.raft.history[i].ByID(h.id).State != ring.Down {
+			returns++
 		}
-		returns := 0
-		for i := first; i < len(w.raft.history); i++ {
-			if w.raft.history[i-1].ByID(h.id).State == ring.Down && w.raft.history[i].ByID(h.id).State != ring.Down {
-				returns++
-			}
-		}
-		if returns > 8 || p.missing > 0 {
-			w.check.fail("V20: a member that works for %v at a time has returned %d times; %v", dur(up), returns, p)
-		}
-		return w
-	})
+	}
+	if returns > 8 || p.missing > 0 {
+		w.check.fail("V20: a member that works for %v at a time has returned %d times; %v", dur(up), returns, p)
+	}
+	return w
 }

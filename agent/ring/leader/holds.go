@@ -10,10 +10,13 @@ import (
 
 // sickness is what the leader has concluded about a run (rules L2b and L2c).
 type sickness struct {
-	sickAt   time.Duration // since when it is up, and explains two bad links
-	why      string
-	isSpare  bool          // it is sick or down, and the cluster can do without it
-	missedAt time.Duration // when gossip last took it for dead
+	sickAt    time.Duration // since when it is up, and explains two bad links
+	why       string
+	isSpare   bool          // it is sick or down, and the cluster can do without it
+	missedAt  time.Duration // when gossip last took it for dead
+	isMissed  bool          // it does so now
+	revivedAt time.Duration
+	revivals  int // how often it has taken that back since the member is down
 
 	hold      time.Duration // the length of its latest hold; 0: it could return at once
 	heldUntil time.Duration
@@ -66,6 +69,19 @@ func (c *Core) beginHold(now time.Duration, r *run) {
 // endHold is called when a member is no longer down.
 func (s *sickness) endHold(now time.Duration) {
 	s.backAt, s.heldUntil, s.why, s.testFault = now, never, "", ""
+}
+
+// followGossip takes whether gossip takes a member for dead.
+func (s *sickness) followGossip(now time.Duration, isDead, isDown bool) {
+	switch {
+	case !isDown:
+		s.revivals = 0
+	case s.isMissed && !isDead:
+		s.revivals, s.revivedAt = s.revivals+1, now
+	}
+	if s.isMissed = isDead; isDead {
+		s.missedAt = now
+	}
 }
 
 // inheritHolds continues the holds of an earlier leader, until their members have passed this one's tests.

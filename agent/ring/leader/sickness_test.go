@@ -337,3 +337,24 @@ func TestHold_beginsWithProtocol7(t *testing.T) {
 		s.run(time.Second)
 	}
 }
+
+// On a very slow link, only the gossip with which a member denies its death gets through.
+func TestSickness_waveringMemberIsNamed(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.cut(3)
+	s.gossip(3, member.Failed)
+	s.until(4*time.Second, "down", s.down(3))
+	for range 4 {
+		s.gossip(3, member.Alive)
+		s.run(time.Second)
+		s.gossip(3, member.Failed)
+		s.run(300 * time.Millisecond)
+	}
+	if len(s.sick) != 1 || !s.sick[0].IsOut {
+		t.Errorf("the verdicts on a member that wavers: %+v", s.sick)
+	}
+	if s.run(5 * time.Second); len(s.sick) != 0 {
+		t.Errorf("the verdicts once it stays dead: %+v", s.sick)
+	}
+}

@@ -71,13 +71,18 @@ func (s *sickness) endHold(now time.Duration) {
 	s.backAt, s.heldUntil, s.why, s.testFault = now, never, "", ""
 }
 
-// followGossip takes whether gossip takes a member for dead.
-func (s *sickness) followGossip(now time.Duration, isDead, isDown bool) {
+// manyRevivals show that a member runs, and gets no work through.
+const manyRevivals = 3
+
+// followGossip takes whether gossip takes a member for dead. One about which it wavers is held.
+func (s *sickness) followGossip(now time.Duration, isDead, isDown bool, p *Params) {
 	switch {
 	case !isDown:
 		s.revivals = 0
 	case s.isMissed && !isDead:
-		s.revivals, s.revivedAt = s.revivals+1, now
+		if s.revivals, s.revivedAt = s.revivals+1, now; s.revivals >= manyRevivals {
+			s.hold, s.heldUntil = max(s.hold, p.Hold), max(s.heldUntil, now+p.Hold)
+		}
 	}
 	if s.isMissed = isDead; isDead {
 		s.missedAt = now

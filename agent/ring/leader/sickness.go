@@ -62,7 +62,7 @@ func (c *Core) judge(now time.Duration) {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
 		r.isSpare = (r.sickAt != never || m.State == ring.Down) && c.canDoWithout(now, m)
-		r.followGossip(now, c.gossip.isDead(m), m.State == ring.Down)
+		r.followGossip(now, c.gossip.isDead(m), m.State == ring.Down, &c.p)
 		if m.ID == c.self {
 			c.trouble.isLeaderSick = r.sickAt != never || c.isHeld(now, r)
 			c.resignIfSick(now, r)
@@ -203,7 +203,7 @@ func (c *Core) isNamed(now time.Duration, m *ring.Member, r *run) bool {
 	switch {
 	case m.State != ring.Down:
 		return r.sickAt != never && now-r.sickAt >= namedAfter
-	case r.revivals >= 3 && now-r.revivedAt < namedAfter: // it runs, and gets no work through
+	case r.revivals >= manyRevivals && now-r.revivedAt < namedAfter:
 		return !r.ended
 	case c.gossip.isDead(m): // on a lossy link gossip wavers
 		return r.hold > 0 && c.silence(now, r) < c.p.Hold && !r.ended

@@ -351,7 +351,7 @@ func TestSickness_waveringMemberIsNamed(t *testing.T) {
 		s.gossip(3, member.Failed)
 		s.run(300 * time.Millisecond)
 	}
-	if len(s.sick) != 1 || !s.sick[0].IsOut {
+	if len(s.sick) != 1 || !s.sick[0].IsOut || s.sick[0].Hold == 0 {
 		t.Errorf("the verdicts on a member that wavers: %+v", s.sick)
 	}
 	if s.run(5 * time.Second); len(s.sick) != 0 {

@@ -235,9 +235,8 @@ func TestWrongClock_oneOfTwoRestarts(t *testing.T) {
 				c.Restart("m2", true)
 				c.WaitHealthy(time.Minute)
 				for _, m := range c.Members() {
-					if ahead := time.Until(m.Sessions.WallTime()); ahead.Abs() > time.Second {
-						t.Errorf("%s is %v ahead", m.Name, ahead)
-					}
+					// A new leader's first lease may come before it has the other member's stamp.
+					c.Await(m.Name+" has the right time", time.Second, func() bool { return time.Until(m.Sessions.WallTime()).Abs() < time.Second })
 				}
 			})
 		})

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
@@ -54,20 +54,21 @@ func (n number) MarshalJSON() ([]byte, error) {
 }
 
 func (s *Server) agentMetrics(r *request) (any, error) {
+	families, err := s.o.Metrics.Gather()
+	if err != nil && len(families) == 0 {
+		return nil, err
+	} else if err != nil {
+		s.log.Error("cannot read some metrics", "error", err)
+	}
 	switch format, _ := unit.Choose(r.query.Get("format"), "json", "prometheus"); format {
 	case "prometheus":
-		promhttp.HandlerFor(s.o.Metrics, promhttp.HandlerOpts{
-			ErrorLog:      s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Error}),
-			ErrorHandling: promhttp.ContinueOnError,
-		}).ServeHTTP(r.w, r.Request)
+		// The handler gets no log, because it can fail only when the client has hung up.
+		gathered := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil })
+		promhttp.HandlerFor(gathered, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(r.w, r.Request)
 		return nil, nil
 	case "", "json":
 	default:
 		return nil, badRequest("?format=%q: want json or prometheus", format)
-	}
-	families, err := s.o.Metrics.Gather()
-	if err != nil && len(families) == 0 {
-		return nil, err
 	}
 	out := metrics{Timestamp: time.Now().UTC(), Gauges: []value{}, Counters: []value{}, Histograms: []histogram{}}
 	for _, family := range families {

@@ -2,9 +2,11 @@ package telemetry
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -12,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 )
 
 // counted counts the connections that it accepts.
@@ -59,6 +63,7 @@ func TestServe(t *testing.T) {
 	get("/v1/agent/members", 404, "")
 	why.Store(&[]string{"this agent is stopping"})
 	get("/health", 503, "this agent is stopping")
+	get("/health?alive", 200, "")
 	accepted.Store(0)
 	for range 2 * maxConnections {
 		c, err := net.Dial("tcp", l.Addr().String())
@@ -79,5 +84,27 @@ func TestServe(t *testing.T) {
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
+	}
+}
+
+// departed is the response to a client that has hung up.
+type departed struct{ http.ResponseWriter }
+
+func (departed) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestMetricsHandler_logsBrokenMetricsButNoDepartedClient(t *testing.T) {
+	t.Parallel()
+	var logged strings.Builder
+	log := hclog.New(&hclog.LoggerOptions{Output: &logged})
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil)
+	metricsHandler(New(), log).ServeHTTP(departed{httptest.NewRecorder()}, request)
+	if logged.Len() > 0 {
+		t.Errorf("a client that hangs up is logged: %s", &logged)
+	}
+	broken := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, errors.New("a collector has failed") })
+	response := httptest.NewRecorder()
+	metricsHandler(prometheus.Gatherers{New(), broken}, log).ServeHTTP(response, request)
+	if !strings.Contains(logged.String(), "a collector has failed") || !strings.Contains(response.Body.String(), "go_goroutines") {
+		t.Errorf("with a broken collector, the log has %q and the response %q", &logged, response.Body)
 	}
 }

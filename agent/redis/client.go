@@ -69,7 +69,7 @@ func runHello(c *Conn, args [][]byte) {
 		return
 	}
 	if !c.isAuthenticated() {
-		c.refuse("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+		c.askForPassword("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
 		return
 	}
 	if named && !c.setName(name) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/redis/password"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 )
 
 // A client that has to give a password can send only small commands before.
@@ -33,6 +34,8 @@ type logins struct {
 	network       netip.Prefix // its address; with IPv6 the /64, since one machine may have all of that
 	loginBy       time.Time    // in a goroutine, if the client needs a password
 	loginTimer    *time.Timer  // the same in an event loop
+	wasAsked      bool         // a command was refused for lack of a password
+	sentPassword  bool
 	wasWrong      bool
 	awaitsTurn    bool             // the next command has a password that waits for its check
 	verdict       password.Verdict // of that check
@@ -52,7 +55,7 @@ func runAuth(c *Conn, args [][]byte) {
 // replied, or has set awaitsTurn: then the command runs again after the check.
 func (c *Conn) login(text []byte) bool {
 	hadTurn := c.awaitsTurn
-	c.awaitsTurn = false
+	c.awaitsTurn, c.sentPassword = false, true
 	gate := c.s.o.Gate
 	t, err := gate.Verify(string(text))
 	if err == nil && t.Role >= token.Service { // the connection ends with the token, also where it needs none
@@ -79,10 +82,37 @@ func (c *Conn) login(text []byte) bool {
 		c.wasWrong = true
 		c.refuse("WRONGPASS " + c.whyWrong(t, err))
 		c.s.wrongLogins.Log(c.s.log, hclog.Warn, c.network.String(), "a Redis client has sent a wrong password", "from", c.from)
+		why := rejected.WrongPassword
+		if !c.needsPassword && !c.s.password.IsSet() {
+			why = rejected.NeedlessPassword
+		}
+		c.s.rejected.AddLogin(c.host(), why)
 	case password.Unchecked:
 		c.refuse(tooManyGuesses)
 	}
 	return verdict == password.Right
+}
+
+// askForPassword refuses a command of a client that has not logged in.
+func (c *Conn) askForPassword(text string) {
+	c.wasAsked = true
+	c.refuse(text)
+}
+
+// reportMissingPassword names a client that was asked for a password and has sent none. It runs when the connection
+// closes, because many clients try a command before they log in.
+func (c *Conn) reportMissingPassword() {
+	if c.wasAsked && !c.sentPassword && c.s.rejected.AddLogin(c.host(), rejected.NoPassword) {
+		c.s.log.Warn("a Redis client has sent no password; give it the agents' password or a token", "from", c.host())
+	}
+}
+
+// host returns the client's address without the port, which changes with each connection.
+func (c *Conn) host() string {
+	if at, err := netip.ParseAddrPort(c.from); err == nil {
+		return at.Addr().Unmap().String()
+	}
+	return c.from
 }
 
 // awaitTurn has a goroutine check a password. Its call has no reply, and only makes the next command wait.

@@ -2,10 +2,16 @@ package redis
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/redis/rejected"
+	"github.com/rondel-project/rondel/internal/logtest"
 )
 
 const wrongPass = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
@@ -144,4 +150,44 @@ func TestLogin_staleWorkersDelayNobody(t *testing.T) {
 			c.want(wrongPass)
 		}
 	})
+}
+
+func TestLogin_namesClientsThatFail(t *testing.T) {
+	const at = "A Redis client at 127.0.0.1 "
+	missing, wrong := at+string(rejected.NoPassword), at+string(rejected.WrongPassword)
+	for name, test := range map[string]struct{ password, sent, warning string }{
+		"a command":           {"sesame", "GET secret\r\n", missing},
+		"a greeting":          {"sesame", "HELLO 3\r\n", missing},
+		"a wrong password":    {"sesame", "AUTH secret\r\nGET a\r\n", wrong},
+		"a needless password": {"", "AUTH secret\r\n", at + string(rejected.NeedlessPassword)},
+		"a late login":        {"sesame", "HELLO 3\r\nCLIENT SETINFO lib-name x\r\nPING\r\nAUTH sesame\r\n", ""},
+		"a TCP probe":         {"sesame", "", ""},
+		"an HTTP probe":       {"sesame", "GET / HTTP/1.1\r\nHost: a\r\n\r\n", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			carriers(t, func(t *testing.T, carrier func(*Options)) {
+				var logged logtest.Buffer
+				s, addr := serve(t, &owner{}, carrier, func(o *Options) {
+					o.Password, o.Log = test.password, hclog.New(&hclog.LoggerOptions{Output: &logged, Level: hclog.Warn})
+				})
+				for range 3 {
+					c := dial(t, addr)
+					c.send(test.sent)
+					must(t, c.Conn.(*net.TCPConn).CloseWrite())
+					c.closed()
+				}
+				await(t, func() bool { return s.Connections() == 0 })
+				got, want := map[string]uint64{}, map[string]uint64{}
+				if test.warning != "" {
+					want[test.warning] = 3
+				}
+				if s.AddWarnings(got); !maps.Equal(got, want) {
+					t.Errorf("the warnings are %v", got)
+				}
+				if log := logged.String(); strings.Count(log, "from=127.0.0.1") != len(want) || strings.Contains(log, "secret") {
+					t.Errorf("the log has %q", log)
+				}
+			})
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"maps"
 	"strconv"
 
 	"github.com/rondel-project/rondel/agent/internal/membudget"
@@ -43,7 +44,7 @@ func (s *Server) AddLimits(to membudget.Reached) {
 	}
 }
 
-// AddWarnings adds how often commands were rejected, by a description of their kind.
+// AddWarnings adds how often commands and logins were rejected, by a description of their kind.
 func (s *Server) AddWarnings(counts map[string]uint64) {
 	if s == nil {
 		return
@@ -51,4 +52,5 @@ func (s *Server) AddWarnings(counts map[string]uint64) {
 	for k, n := range s.rejected.Summary() {
 		counts[k.String()] = n
 	}
+	maps.Copy(counts, s.rejected.Logins())
 }

@@ -78,11 +78,12 @@ type Counter struct {
 	mu     sync.Mutex // guards the following
 	counts map[Kind]uint64
 	jobs   map[Kind]uint64 // the accepted writes of job queues
+	logins map[login]uint64
 }
 
 // New returns a counter that logs the first rejection of each kind.
 func New(log hclog.Logger) *Counter {
-	return &Counter{log: log, counts: map[Kind]uint64{}, jobs: map[Kind]uint64{}}
+	return &Counter{log: log, counts: map[Kind]uint64{}, jobs: map[Kind]uint64{}, logins: map[login]uint64{}}
 }
 
 // Add counts a command, which has its name and arguments as the client has sent them, or none if it
@@ -152,8 +153,8 @@ func (c *Counter) Summary() map[Kind]uint64 {
 }
 
 // merge replaces the kinds of each group that has more than limit by the group.
-func merge(counts map[Kind]uint64, limit int, group func(Kind) Kind) map[Kind]uint64 {
-	sizes, merged := map[Kind]int{}, map[Kind]uint64{}
+func merge[K comparable](counts map[K]uint64, limit int, group func(K) K) map[K]uint64 {
+	sizes, merged := map[K]int{}, map[K]uint64{}
 	for k := range counts {
 		sizes[group(k)]++
 	}

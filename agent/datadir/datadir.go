@@ -32,6 +32,7 @@ const (
 	ACME     = "acme"
 	Socket   = "api.sock"
 	Default  = "default-service"
+	Offset   = "clock-offset"
 
 	// These hold room for a full disk.
 	Reserve    = "reserve"
@@ -217,7 +218,7 @@ func (d *Dir) Forget() error {
 		return nil
 	}
 	var errs []error
-	for _, name := range []string{NodeID, Cluster, Table, SpareTable, Raft, Sessions, Saved, Reserve, Format} {
+	for _, name := range []string{NodeID, Cluster, Table, SpareTable, Raft, Sessions, Saved, Reserve, Offset, Format} {
 		errs = append(errs, os.RemoveAll(d.Path(name)))
 	}
 	return errors.Join(errs...)

@@ -123,6 +123,31 @@ func TestWrongClock_isBelievedAfterAMinuteAlone(t *testing.T) {
 	})
 }
 
+func TestWrongClock_thatWasKnownIsNotBelievedAlone(t *testing.T) {
+	for _, d := range []config.Durability{config.Memory, config.Disk} {
+		for name, after := range map[string]time.Duration{"still ahead": time.Hour, "set meanwhile": 0} {
+			t.Run(fmt.Sprint(d, ", ", name), func(t *testing.T) {
+				inBubble(t, func(t *testing.T) {
+					c := withKeys(t, 3, d)
+					written := time.Now()
+					c.SetClock("m1", time.Hour)
+					<-time.After(10 * time.Second)
+					restartAll(c, d, func() {
+						c.SetClock("m1", after)
+						c.Restart("m1", true)
+						<-time.After(90 * time.Second)
+						if d == config.Memory { // on disk, it waits for the others
+							dialPort(t, c, "m1").want("GET "+numbered("key", 1)[0]+"; EXISTS brief", "1; 0")
+						}
+						c.Stop("m1")
+					})
+					wantTimeLeft(t, c, written)
+				})
+			})
+		}
+	}
+}
+
 func TestWrongClock_datesAreThoseOfMostMembers(t *testing.T) {
 	for _, off := range []time.Duration{time.Hour, -time.Hour} {
 		t.Run(off.String(), func(t *testing.T) {

@@ -74,7 +74,7 @@ func New(o Options) (*Sessions, error) {
 	engineOptions := engine.Options{
 		Config: replica.Config{
 			ID: o.Dir.ID, Boot: o.Dir.Boot, Params: params, Defaults: defaults(o.Config),
-			Seed: uint64(time.Now().UnixNano()), Run: o.Commands, RunBatch: o.Batches,
+			Seed: uint64(time.Now().UnixNano()), Run: o.Commands, RunBatch: o.Batches, LastOffset: lastOffset(o.Dir),
 		},
 		Backend: s.Backend, Link: &link{transport: o.Transport, requests: s.requests}, Clock: o.Clock,
 		Dial: func(ctx context.Context, to *ring.Member) (engine.Carrier, error) {
@@ -132,6 +132,7 @@ func (s *Sessions) Run(ctx context.Context) error {
 	group.Go(func() error { return s.checkBackend(ctx) })
 	group.Go(func() error { return s.sweep(ctx) })
 	group.Go(func() error { return s.keepReserve(ctx) })
+	group.Go(func() error { return s.keepOffset(ctx) })
 	return group.Wait()
 }
 

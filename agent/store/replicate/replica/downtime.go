@@ -62,7 +62,12 @@ func (s *Store) TickDowntime() {
 
 // correctDowntime ages the loaded records by one of the known clocks, which are sorted.
 func (s *Store) correctDowntime(epochs []int64) {
-	d, median := &s.downtime, epochs[(len(epochs)-1)/2]
+	d := &s.downtime
+	// A clock that was ahead when the records were written is probably ahead still.
+	if corrected := epochs[0] + min(s.view.LastOffset.Milliseconds(), 0); len(epochs) == 1 && corrected >= d.last-maxClockError {
+		epochs = []int64{corrected}
+	}
+	median := epochs[(len(epochs)-1)/2]
 	// Most clocks are right, so no session ends early by the earliest of a majority. One by which the records come from
 	// the future is behind.
 	epoch := d.last

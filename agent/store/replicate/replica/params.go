@@ -18,6 +18,8 @@ type Config struct {
 	Seed     uint64          // of jitter and of operation ids
 	Run      keyvalue.Runner // runs commands on keys
 	RunBatch keyvalue.BatchRunner
+	// LastOffset is the Clock.Offset of the process before this one.
+	LastOffset time.Duration
 }
 
 // Params are the times and bounds of the protocol. DefaultParams returns the

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
@@ -45,15 +46,20 @@ func (a *Agent) admit(ctx context.Context) error {
 }
 
 // probe answers /health at the port for monitoring. It returns why this agent does not serve; with ?instances also which
-// instances here have yet to become healthy, and with ?restart why no agent should be restarted.
+// instances here have yet to become healthy, with ?restart why no agent should be restarted, and with ?settings why the
+// cluster lacks the settings of this agent's files.
 func (a *Agent) probe(query url.Values) []string {
 	if query.Has("restart") {
 		return a.Status.Unready()
 	}
+	if query.Has("settings") {
+		return slices.DeleteFunc([]string{a.Cluster.Unapplied()}, func(why string) bool { return why == "" })
+	}
 	why := a.Status.Unserving()
 	// Later failures do not count: that of a shared database would take all agents out of service.
 	if query.Has("instances") && !a.proven.Load() {
-		all := a.Services.Instances()
+		// An instance elsewhere may wait for this agent, as for its Redis.
+		all := slices.DeleteFunc(slices.Clone(a.Services.Instances()), func(i catalog.Instance) bool { return !i.IsAt(a.Cluster.Gossip.Self().Addr.String()) })
 		for _, i := range all {
 			if i.Health == catalog.Critical && !i.Maintenance {
 				why = append(why, i.ID+" is not healthy")

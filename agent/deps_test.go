@@ -40,7 +40,7 @@ var mayImport = map[string]string{
 		httpapi:   ../api auth/* catalog/check config mesh/member protocol/http1 ring/* status/verdict store/session/* version
 		lifecycle: mesh/*
 		sessions:  ../api catalog/load config datadir mesh/* ring store/* telemetry
-		cluster:   ../api auth/secret catalog config datadir mesh/* ring/* store/replicate/engine telemetry version
+		cluster:   ../api auth/secret catalog config datadir mesh/* ring/* status/verdict store/replicate/engine telemetry version
 		entries:   ../api catalog/* config mesh/* proxy/route ring store/replicate/engine
 		frontend:  ../api auth/* catalog/* config mesh/* protocol/http3 proxy/* ring store/replicate/engine store/session telemetry/*
 		status:    ../api auth/* catalog/* cluster/* config/* entries frontend lifecycle mesh/* proxy/route redis ring sessions status/verdict telemetry

@@ -11,7 +11,11 @@ import (
 
 // Reload takes over what this agent's files, environment and flags say, of which only options
 // that can change differ from before, as a whole or not at all.
-func (a *Agent) Reload(cfg config.Runtime) error { return a.Entries.Reload(cfg) }
+func (a *Agent) Reload(cfg config.Runtime) error {
+	running := a.config.Get() // these two may come from Kubernetes
+	cfg.Node.Zone, cfg.Join.BootstrapExpect = running.Node.Zone, running.Join.BootstrapExpect
+	return a.Entries.Reload(cfg)
+}
 
 // apply takes over a configuration together with the cluster's entries. Entries calls it, one
 // call at a time.

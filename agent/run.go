@@ -67,6 +67,10 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	base.run("sessions", a.Sessions.Run)
 	work.run("cluster", a.Cluster.Run)
 	work.run("status", a.Status.Run)
+	if a.pod.StatefulSet != "" {
+		work.run("scaling", a.removeScaledAway)
+		work.run("settings", a.Cluster.FollowFiles)
+	}
 	a.Services.Hide(true)
 	work.run("admission", a.admit)
 	if err := a.Services.Start(); err != nil {
@@ -164,9 +168,9 @@ func (a *Agent) fail(err error) {
 }
 
 // Close finishes requests, hands this member's sessions over and ends Run, within ctx.
-// The member will come back, unless leave_on_terminate is set.
+// The member will come back, unless leave_on_terminate is set or its StatefulSet has been scaled down.
 func (a *Agent) Close(ctx context.Context) error {
-	if a.config.Get().Node.LeaveOnTerminate {
+	if node := a.config.Get().Node; node.LeaveOnTerminate || len(a.pod.scaledAway(ctx, node.Name)) > 0 {
 		a.Lifecycle.TryLeave(ctx)
 	}
 	return a.Stop(ctx)

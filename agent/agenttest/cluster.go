@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -75,6 +76,7 @@ type options struct {
 	expect    int
 	disk      string
 	store     *backendtest.Memory
+	pods      agent.Kubernetes
 	ahead     map[string]time.Duration
 	configure []func(name string, cfg *config.Runtime)
 }
@@ -109,6 +111,17 @@ func InStore(m *backendtest.Memory) Option { return func(o *options) { o.store =
 
 // Store returns the member's connection to the store that InStore has set.
 func (m *Member) Store() *backendtest.Handle { return m.store }
+
+// InStatefulSet makes the members pods of the StatefulSet "m", so m1 has the name m-0.
+func InStatefulSet(api agent.Kubernetes) Option {
+	return func(o *options) {
+		o.pods = api
+		o.configure = append(o.configure, func(name string, cfg *config.Runtime) {
+			number, _ := strconv.Atoi(name[1:])
+			cfg.Node.Name, cfg.Kubernetes = fmt.Sprint("m-", number-1), config.Kubernetes{StatefulSet: "m", Node: name}
+		})
+	}
+}
 
 // Configure changes each agent's configuration before it starts.
 func Configure(f func(name string, cfg *config.Runtime)) Option {
@@ -169,7 +182,7 @@ func (c *Cluster) TryStart(name string, configure ...func(*config.Runtime)) (*Me
 	}
 	m.host = c.net.host(m.Addr)
 	env := agent.Env{
-		Listen: m.host.listen, Dial: m.host.dial, Clock: c.clock(name),
+		Listen: m.host.listen, Dial: m.host.dial, Clock: c.clock(name), Kubernetes: c.o.pods,
 		Gossip: c.gossip.Transport(netip.AddrPortFrom(m.Addr, gossipPort)),
 	}
 	if c.o.store != nil {

@@ -208,7 +208,7 @@ func (c *Catalog) rebuildLocked(services map[string][]Instance) (away []Instance
 // describe returns an instance with the name, the address and the status of its member.
 func (k *memberState) describe(i Instance) Instance {
 	i.MemberName, i.Orphaned = k.name, k.status != member.Alive && k.status != member.Leaving
-	i.Beside = i.Address == "" || i.Address == k.addr || i.OnLoopback()
+	i.Beside = i.IsAt(k.addr)
 	if i.Address == "" {
 		i.Address = DefaultAddress(k.addr)
 	}

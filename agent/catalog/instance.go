@@ -144,3 +144,8 @@ func (i Instance) FailsOnlyProbes() bool {
 
 // NoScripts begins the reason of a FastCGI instance that is unhealthy because its root leads nowhere.
 const NoScripts = "its scripts are missing"
+
+// IsAt reports whether the instance runs on the machine of its agent, which advertises an address.
+func (i *Instance) IsAt(advertised string) bool {
+	return i.Address == "" || i.Address == advertised || i.OnLoopback()
+}

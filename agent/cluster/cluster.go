@@ -85,6 +85,7 @@ type Cluster struct {
 	leaving atomic.Bool
 	offered member.Protocols
 
+	unapplied  atomic.Pointer[string] // see Unapplied
 	rollCalls  rollCalls
 	virtualIPs *vip.Manager
 	recovering atomic.Bool // by a request to this member

@@ -13,5 +13,6 @@
 // Files: cluster.go builds and runs it all; membership.go, roster.go and table.go follow
 // members and the table; control.go, routes.go, probe.go, voters.go and commands.go are the
 // way to the leader; handover.go, observer.go and leave.go are the way out; members.go,
-// operator.go, settings.go, secrets.go and keyring.go answer operators.
+// operator.go, settings.go, secrets.go and keyring.go answer operators; follow.go applies the
+// settings of an agent's files in Kubernetes.
 package cluster

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/cluster/vip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -48,6 +49,21 @@ func (c *Cluster) RecoverAdvice(absent []string) string {
 		return ""
 	}
 	return "`rondel operator raft recover " + strings.Join(absent, " ") + "`" + c.cost(t, absent)
+}
+
+// Removable returns the members that have failed, if this agent is the leader.
+func (c *Cluster) Removable() (names []string) {
+	for _, m := range c.Roster.Members() {
+		if m.Status == member.Failed && c.Leading() {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// RemoveIfHarmless removes a failed member as force-leave does, unless that would lose a session or a change.
+func (c *Cluster) RemoveIfHarmless(name string) bool {
+	return c.lossWithout(c.Sessions.View().Table, []string{name}) == ring.Loss{} && c.Gossip.ForceLeave(name, false) == nil
 }
 
 // hasMajority reports whether most of the last known voters are present.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/status/verdict"
 )
 
 // survival is what a member does about the absence of the others.
@@ -62,7 +63,7 @@ func (c *Cluster) NoSessions() string {
 		return why
 	}
 	absent := survival{c}.absent()
-	return "this agent has no lease from the leader, or too few replicas are in sync to accept a write" + advice(absent, c.ForceLeaveAdvice(absent))
+	return "this agent has no lease from the leader, or too few replicas are in sync to accept a write" + c.advice(absent, c.ForceLeaveAdvice(absent))
 }
 
 // Awaited says for which absent members sessions are waiting, and what an operator can do. It returns ""
@@ -93,7 +94,7 @@ func (c *Cluster) Awaited() string {
 	if c.lossWithout(t, names).Outdated > 0 {
 		what = "last changes"
 	}
-	return fmt.Sprintf("the %s of %d of %d slots are only on members that are down", what, stalled, ring.Slots) + advice(names, c.ForceLeaveAdvice(names))
+	return fmt.Sprintf("the %s of %d of %d slots are only on members that are down", what, stalled, ring.Slots) + c.advice(names, c.ForceLeaveAdvice(names))
 }
 
 func (c survival) recoveryAdvice() string {
@@ -101,22 +102,29 @@ func (c survival) recoveryAdvice() string {
 		return ", because " + rejected[0].Error()
 	}
 	names := c.absent()
-	return advice(names, c.RecoverAdvice(names))
+	return c.advice(names, c.RecoverAdvice(names))
 }
 
 // advice says what to do about absent members. command is the last resort, or "".
-func advice(absent []string, command string) string {
+func (c *Cluster) advice(absent []string, command string) string {
+	var running []string
+	for _, m := range c.Roster.Members() {
+		if m.IsPresent() && c.Sessions.View().Table.ByID(m.ID) == nil {
+			running = append(running, m.Name)
+		}
+	}
 	switch {
 	case len(absent) == 0:
 		return ""
 	case command == "":
-		return ": start " + strings.Join(absent, ", ")
+		return ": " + verdict.ReturnAdvice(absent, running)
 	}
-	return fmt.Sprintf(": start %s or, if that is impossible, run %s", strings.Join(absent, ", "), command)
+	return fmt.Sprintf(": %s or, if that is impossible, run %s", verdict.ReturnAdvice(absent, running), command)
 }
 
 // CutAdvice splits a text of Awaited into what is wrong and what to do, which may be "".
 func CutAdvice(why string) (problem, todo string) {
 	problem, _, _ = strings.Cut(why, ": start ")
+	problem, _, _ = strings.Cut(problem, ": restore the data ")
 	return problem, strings.TrimPrefix(why[len(problem):], ": ")
 }

@@ -59,7 +59,17 @@ func differing(files, cluster config.Cluster) map[string]any {
 
 // Differences describes each option that has another value in this agent's files than in
 // the cluster.
-func (c *Cluster) Differences() (list []string) {
+func (c *Cluster) Differences() []string { return c.differences(func(string) bool { return true }) }
+
+// IgnoredSettings describes the Differences that are written in this agent's files, and are not only defaults.
+func (c *Cluster) IgnoredSettings() []string {
+	if !c.isMember() { // its table may be an old one
+		return nil
+	}
+	return c.differences(func(option string) bool { _, isSet := c.config.Get().Origins[option]; return isSet })
+}
+
+func (c *Cluster) differences(counts func(option string) bool) (list []string) {
 	t := c.Sessions.View().Table
 	if t.Epoch == 0 {
 		return nil
@@ -67,9 +77,17 @@ func (c *Cluster) Differences() (list []string) {
 	cluster := configSettings(t.Settings)
 	own, now := differing(c.config.Get().Cluster, cluster), cluster.Values()
 	for _, o := range slices.Sorted(maps.Keys(own)) {
-		list = append(list, fmt.Sprintf("%s is %v in the cluster, which counts, and %v in this agent's files: write %v there, too", o, now[o], own[o], now[o]))
+		if !counts(o) {
+			continue
+		}
+		list = append(list, fmt.Sprintf("%s is %v in the cluster, which counts, and %v in this agent's files: run `rondel operator set %[1]s=%[4]s`, or write %[2]v there", o, now[o], own[o], asArgument(own[o])))
 	}
 	return list
+}
+
+// asArgument returns a value as `rondel operator set` takes it: a list has commas and no brackets.
+func asArgument(value any) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(value), "[]"), " ", ",")
 }
 
 // Config returns the configuration in force: the cluster's settings replace those of files.
@@ -214,6 +232,6 @@ func (c *Cluster) Set(ctx context.Context, values map[string]string) (out api.Se
 	if _, err := c.Execute(ctx, leader.Set{From: t.Settings, To: to}); err != nil {
 		return out, err
 	}
-	c.log.Info("an operator has changed settings of the cluster", "settings", values)
+	c.log.Info("changed settings of the cluster", "settings", values)
 	return c.Settings(ctx)
 }

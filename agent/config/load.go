@@ -143,6 +143,7 @@ func (l *loader) check() {
 	}
 	r.Redis.check(l, r.API, r.Join.Insecure)
 	r.Telemetry.check(l)
+	r.Kubernetes.check(l)
 	if r.Cluster.Durability == Disk && r.Dev {
 		l.fail("session.durability", r.Cluster.Durability, "needs a data_dir: start without -dev")
 	}

@@ -24,8 +24,9 @@ type Runtime struct {
 	Proxy   Proxy
 	Redis   Redis
 
-	Telemetry Telemetry
-	VirtualIP VirtualIP
+	Telemetry  Telemetry
+	VirtualIP  VirtualIP
+	Kubernetes Kubernetes
 
 	Services []api.ServiceRegistration // of the service blocks, sorted by ID
 	Routes   []route.Route             `opt:"route,reload"` // sorted by Name

@@ -33,6 +33,7 @@ const (
 	Socket   = "api.sock"
 	Default  = "default-service"
 	Offset   = "clock-offset"
+	Settings = "settings.json"
 
 	// These hold room for a full disk.
 	Reserve    = "reserve"

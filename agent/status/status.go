@@ -33,6 +33,8 @@ type Status struct {
 	Log       hclog.Logger
 	// ReadConfig reads the configuration again and takes it over; nil: there is none.
 	ReadConfig func() (changed, needsRestart, warnings []string, err error)
+	// PodProblem says why this agent cannot read its StatefulSet; "" if it can, or has none.
+	PodProblem func() string
 
 	short atomic.Pointer[shortCount]
 }

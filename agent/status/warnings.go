@@ -67,3 +67,13 @@ func (s *Status) roomWarning() []catalog.MemberWarning {
 	}
 	return []catalog.MemberWarning{{Text: "A stop of all agents would lose sessions, since a disk has no room to save them: " + roomAdvice}}
 }
+
+// configWarnings names the settings of this agent's files that the cluster lacks, and a StatefulSet that it cannot read.
+func (s *Status) configWarnings() (out []catalog.MemberWarning) {
+	for _, text := range append(s.Cluster.IgnoredSettings(), s.PodProblem()) {
+		if text != "" {
+			out = append(out, catalog.MemberWarning{Text: text})
+		}
+	}
+	return out
+}

@@ -22,6 +22,11 @@ insecure         = true
 log_level        = "debug"
 log_json         = true
 
+kubernetes {
+  statefulset = "web"
+  node        = "node1"
+}
+
 tls {
   ca_file   = "testdata/instances.pem"
   cert_file = "testdata/api.pem"

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -226,9 +227,33 @@ func (f Facts) leadership() []Finding {
 	if len(f.Rejected) > 0 { // the others run, so a recovery would split the cluster
 		advice = "other agents are running, but they and this agent reject each other's connections"
 	} else if away := f.names(f.isAway); len(away) > 0 {
-		advice += ". Start " + member.List(away) + prefixed(", or if lost permanently, run ", f.Removal.RecoverAdvice(away))
+		var running []string
+		for _, m := range f.Present {
+			running = append(running, m.Name)
+		}
+		how := ReturnAdvice(away, running)
+		advice += ". " + strings.ToUpper(how[:1]) + how[1:] + prefixed(", or if lost permanently, run ", f.Removal.RecoverAdvice(away))
 	}
 	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}
+}
+
+// ReturnAdvice says how absent members return. One whose name a running agent has needs no start: it has lost its data.
+func ReturnAdvice(absent, running []string) string {
+	var stopped, emptied, steps []string
+	for _, name := range absent {
+		if slices.Contains(running, name) {
+			emptied = append(emptied, name)
+		} else {
+			stopped = append(stopped, name)
+		}
+	}
+	if len(stopped) > 0 {
+		steps = append(steps, "start "+member.List(stopped))
+	}
+	if len(emptied) > 0 {
+		steps = append(steps, "restore the data of "+member.List(emptied)+", which came back with an empty data directory")
+	}
+	return strings.Join(steps, " and ")
 }
 
 // canVote reports whether the leader can count on a member's vote, if it has one.

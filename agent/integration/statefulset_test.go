@@ -1,0 +1,204 @@
+package agent_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/config"
+)
+
+// statefulSet is a cluster whose size Kubernetes decides. Each member is the only pod on its node.
+type statefulSet struct {
+	*agenttest.Cluster
+	t           *testing.T
+	size        atomic.Int32
+	unreachable atomic.Bool
+	started     int
+}
+
+func (s *statefulSet) Replicas(context.Context, string) (int, error) {
+	if s.unreachable.Load() {
+		return 0, errors.New("connection refused")
+	}
+	return int(s.size.Load()), nil
+}
+
+func (s *statefulSet) Zone(_ context.Context, node string) (string, error) {
+	return fmt.Sprint("zone", node[1]%3), nil
+}
+
+func newStatefulSet(t *testing.T, size int, d config.Durability) *statefulSet {
+	t.Helper()
+	s := &statefulSet{t: t}
+	s.Cluster = agenttest.NewEmptyCluster(t, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), agenttest.InStatefulSet(s), agenttest.Expect(1),
+		agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster, _ = cfg.Cluster.Set(map[string]string{"session.durability": string(d)}) }))
+	s.scale(size, 0)
+	s.WaitHealthy(time.Minute)
+	p := dialPort(t, s.Cluster, "m1")
+	for _, key := range numbered("key", 100) {
+		p.want("SET "+key+" 1", "OK")
+	}
+	return s
+}
+
+// scale starts or stops all pods at once. Each gets its signal some time after the one before.
+func (s *statefulSet) scale(size int, apart time.Duration) {
+	was := int(s.size.Swap(int32(size)))
+	for i := was + 1; i <= size; i++ {
+		if i > s.started {
+			s.Add()
+			s.started++
+		} else {
+			s.Restart(fmt.Sprint("m", i), true)
+		}
+	}
+	var stops sync.WaitGroup
+	for _, m := range s.Members() {
+		if m.Name > fmt.Sprint("m", size) {
+			stops.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
+				defer cancel()
+				if err := errors.Join(m.Close(ctx), m.Wait()); err != nil {
+					s.t.Errorf("stop %s: %v", m.Name, err)
+				}
+			})
+			<-time.After(apart)
+		}
+	}
+	stops.Wait()
+}
+
+func (s *statefulSet) wantWhole() {
+	s.t.Helper()
+	s.WaitHealthy(time.Minute)
+	s.Await("exactly the pods are members", time.Minute, func() bool {
+		list := string(s.Member("m1").Get("/v1/agent/members").Raw)
+		return len(s.Member("m1").Sessions.View().Table.Members) == int(s.size.Load()) && !strings.Contains(list, `"failed"`)
+	})
+	p := dialPort(s.t, s.Cluster, "m1")
+	for _, key := range numbered("key", 100) {
+		p.want("GET "+key+"; SET "+key+" 1", "1; OK")
+	}
+}
+
+func TestStatefulSet_scalesInOneStep(t *testing.T) {
+	for _, sizes := range [][]int{{1, 3, 1, 2, 1}, {5, 2, 6, 1}, {8, 3, 0, 3, 2}, {2, 4, 1, 0, 1}} {
+		for apart, d := range map[time.Duration]config.Durability{0: config.Disk, 130 * time.Millisecond: config.Memory} {
+			t.Run(fmt.Sprint(sizes, " ", d), func(t *testing.T) {
+				inBubble(t, func(t *testing.T) {
+					s := newStatefulSet(t, sizes[0], d)
+					for _, size := range sizes[1:] {
+						if s.scale(size, apart); size > 0 {
+							s.wantWhole()
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestStatefulSet_aRestartedPodStaysAMember(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 3, config.Disk)
+		before := s.Member("m3").Cluster.Self
+		s.Stop("m3")
+		<-time.After(time.Minute)
+		if s.Member("m1").Sessions.View().Table.ByID(before) == nil || s.Restart("m3", true).Cluster.Self != before {
+			t.Error("it has left")
+		}
+		s.wantWhole()
+		if zone := s.Member("m1").Sessions.View().Table.ByID(before).Zone; zone != "zone0" {
+			t.Errorf("its zone is %q", zone)
+		}
+	})
+}
+
+func TestStatefulSet_removesAPodThatCouldNotLeave(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 5, config.Disk)
+		s.Crash("m5")
+		s.unreachable.Store(true)
+		s.scale(3, 0)
+		awaitWarning(s.Cluster, "would not notice a scale-down")
+		s.unreachable.Store(false)
+		s.wantWhole()
+		s.scale(5, 0) // with their old volumes
+		s.wantWhole()
+	})
+}
+
+func TestStatefulSet_keepsFailedMembersThatHaveTheOnlyCopies(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 9, config.Disk)
+		for _, m := range s.Members() {
+			s.Crash(m.Name)
+		}
+		s.size.Store(0)
+		s.scale(6, 0)
+		<-time.After(2 * time.Minute)
+		s.scale(9, 0)
+		s.wantWhole()
+	})
+}
+
+func TestStatefulSet_followsChangedFiles(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 3, config.Memory)
+		restart := func(change func(*config.Cluster), unapplied string) config.Cluster {
+			m := s.Restart("m3", true, func(cfg *config.Runtime) { change(&cfg.Cluster) })
+			s.WaitHealthy(time.Minute)
+			<-time.After(3 * time.Second)
+			if got := m.Cluster.Unapplied(); !strings.Contains(got, unapplied) || unapplied == "" && got != "" {
+				t.Errorf("unapplied: %q", got)
+			}
+			return s.Member("m1").Cluster.Config().Cluster
+		}
+		if _, err := s.Member("m1").Cluster.Set(t.Context(), map[string]string{"ring.reap_after": "1h"}); err != nil {
+			t.Fatal(err)
+		}
+		got := restart(func(c *config.Cluster) { c.OnPartition, c.Unsharded = config.Refuse, 1<<1|1<<2 }, "")
+		if got.OnPartition != config.Refuse || got.Unsharded != 1<<1|1<<2 || got.ReapAfter != time.Hour {
+			t.Errorf("after a change: %+v", got)
+		}
+		if got = restart(func(*config.Cluster) {}, ""); got.OnPartition != config.Serve || got.Unsharded != 0 || got.ReapAfter != time.Hour {
+			t.Errorf("after it was taken back: %+v", got)
+		}
+		if got = restart(func(c *config.Cluster) { c.Unsharded = 1 }, "while it has keys"); got.Unsharded != 0 {
+			t.Errorf("after a change that would hide keys: %+v", got)
+		}
+	})
+}
+
+func TestHealth_namesASettingThatOnlyTheFilesHave(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+		c.Restart("m2", true, func(cfg *config.Runtime) {
+			cfg.Cluster.Durability, cfg.Origins = config.Disk, config.Origins{"session.durability": {Source: "site.hcl"}}
+		})
+		awaitWarning(c, "run `rondel operator set session.durability=disk`, or write memory there (at m2)")
+	})
+}
+
+func TestHealth_doesNotAskToStartAMemberThatRuns(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+		c.Crash("m2")
+		c.Crash("m3")
+		<-time.After(10 * time.Second)
+		c.Restart("m2", false)
+		c.Restart("m3", false)
+		<-time.After(2 * time.Minute)
+		got := c.Member("m1").Get("/v1/health/agent").Error
+		if strings.Contains(strings.ToLower(got), "start m") || !strings.Contains(got, "the data of m2 and m3") || !strings.Contains(got, "raft recover m2 m3") {
+			t.Errorf("health: %s", got)
+		}
+	})
+}

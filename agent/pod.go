@@ -1,0 +1,107 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/cluster/kubernetes"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/watch"
+)
+
+// Kubernetes is the API server of a pod's cluster.
+type Kubernetes interface {
+	Replicas(ctx context.Context, statefulSet string) (int, error)
+	Zone(ctx context.Context, node string) (string, error)
+}
+
+// pod is an agent's place in a StatefulSet. The zero value is that of an agent outside of Kubernetes.
+type pod struct {
+	config.Kubernetes
+	api     Kubernetes
+	log     hclog.Logger
+	problem watch.Value[string] // of the last request for the StatefulSet
+}
+
+// retry repeats a request for a few seconds: a new pod's network may not work yet.
+func retry[T any](ctx context.Context, request func() (T, error)) (T, error) {
+	for deadline := time.Now().Add(5 * time.Second); ; {
+		result, err := request()
+		if err == nil || time.Now().After(deadline) {
+			return result, err
+		}
+		select {
+		case <-ctx.Done():
+			return result, err
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// complete takes bootstrap_expect and the zone from Kubernetes. An agent starts without them too, as it must while the
+// API server is down.
+func (p *pod) complete(ctx context.Context, cfg *config.Runtime) {
+	ordinal, ok := kubernetes.Ordinal(p.StatefulSet, cfg.Node.Name)
+	if !ok {
+		return
+	}
+	if replicas, ok := p.replicas(ctx); ok {
+		cfg.Join.BootstrapExpect = replicas
+	}
+	// A pod that was added to a cluster of one must not create another.
+	cfg.Join.BootstrapExpect = max(cfg.Join.BootstrapExpect, ordinal+1)
+	if p.Node == "" || cfg.Node.Zone != "" {
+		return
+	}
+	var err error
+	if cfg.Node.Zone, err = retry(ctx, func() (string, error) { return p.api.Zone(ctx, p.Node) }); err != nil {
+		p.log.Warn("starting without a zone", "error", err)
+	}
+}
+
+// replicas returns the size of the StatefulSet. If Kubernetes does not tell, it reports that to the operator.
+func (p *pod) replicas(ctx context.Context) (int, bool) {
+	replicas, err := retry(ctx, func() (int, error) { return p.api.Replicas(ctx, p.StatefulSet) })
+	problem := ""
+	if err != nil {
+		problem = "An agent would not notice a scale-down, so let it reach the Kubernetes API: " + err.Error()
+		if p.problem.Get() == "" {
+			p.log.Warn("this agent would not notice a scale-down", "error", err)
+		}
+	}
+	p.problem.Set(problem)
+	return replicas, err == nil
+}
+
+// scaledAway returns those of some members whose pods the StatefulSet no longer has. A size of zero is a stop of all
+// agents, which remain members.
+func (p *pod) scaledAway(ctx context.Context, names ...string) []string {
+	if p.StatefulSet == "" || len(names) == 0 && p.problem.Get() == "" {
+		return nil
+	}
+	replicas, _ := p.replicas(ctx)
+	return slices.DeleteFunc(names, func(name string) bool {
+		ordinal, ok := kubernetes.Ordinal(p.StatefulSet, name)
+		return !ok || replicas == 0 || ordinal < replicas
+	})
+}
+
+// removeScaledAway removes the members that could not leave at a scale-down, such as those that were down then.
+func (a *Agent) removeScaledAway(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(beat.Next(3 * time.Second)):
+		}
+		for _, name := range a.pod.scaledAway(ctx, a.Cluster.Removable()...) {
+			if a.Cluster.RemoveIfHarmless(name) {
+				a.log.Info("removed a failed member, since the StatefulSet no longer has its pod", "member", name)
+			}
+		}
+	}
+}

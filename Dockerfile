@@ -5,7 +5,7 @@ RUN --mount=type=bind,target=. --mount=type=cache,target=/go/pkg/mod --mount=typ
     mkdir -p /out/empty && \
     CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags='-s -w' -o /out/rondel .
 
-# The Helm chart's preStop hook needs a shell.
+# The Helm chart's hooks need a shell, wget and nc.
 FROM busybox:1.37
 LABEL org.opencontainers.image.source=https://github.com/rondel-project/rondel org.opencontainers.image.licenses=MPL-2.0
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

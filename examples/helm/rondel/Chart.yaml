@@ -1,7 +1,7 @@
 apiVersion: v2
 name: rondel
-description: A reverse proxy with a replicated session store, beside each instance of your application
+description: A replicated session store that your application uses as its Redis, and a reverse proxy
 home: https://github.com/rondel-project/rondel
-version: 0.1.0
+version: 0.2.0
 appVersion: 0.1.0-dev
 kubeVersion: ">=1.29.0-0"

@@ -25,3 +25,30 @@ spec:
     - { name: gossip, port: 8701 }
     - { name: rpc, port: 8702 }
     - { name: telemetry, port: 9100 }
+---
+# The pods that have the current configuration. Its name changes with that, so no cached DNS record leads to an older pod.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rondel.name" . }}-{{ include "rondel.checksum" . }}
+  {{- include "rondel.metadata" . | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "rondel.selector" . | nindent 4 }}
+    rondel/config: {{ include "rondel.checksum" . }}
+  ports:
+    - { name: settings, port: 9100 }
+{{- if (.Values.redis).enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rondel.redis.service" . }}
+  {{- include "rondel.metadata" . | nindent 2 }}
+spec:
+  selector: {{- include "rondel.selector" . | nindent 4 }}
+  ports:
+    - { name: redis, port: {{ include "rondel.redis.port" . }}, targetPort: redis }
+{{- end }}

@@ -324,15 +324,18 @@ dist: build man ## build binaries, .deb and .rpm packages and checksums into dis
 	done
 	cd dist && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) rondel[-_]* >SHA256SUMS
 
-.PHONY: dist-clients test-packages test-containers test-dist-clients
+.PHONY: dist-clients test-packages test-containers test-kubernetes test-dist-clients
 dist-clients: ## build the packages for npm, PyPI, Maven and Composer into dist/clients
 	scripts/dist/clients.sh dist/clients
 
 test-packages: build man ## follow the install page and the guides after it on three Debian systems under systemd-nspawn (as root)
 	@scripts/dist/test.sh packages
 
-test-containers: build ## run the Compose examples and their guide with Podman, and the Helm chart's processes (as root)
+test-containers: build ## run the Compose examples and their guide with Podman (as root)
 	@scripts/dist/test.sh containers
+
+test-kubernetes: build ## run the Helm chart and its guide on a real Kubernetes node (as root, with cgroup v1); TESTS
+	@GO="$(GO)" LAST_RELEASE=$(LAST_RELEASE) scripts/dist/test.sh kubernetes $(if $(TESTS),-k '$(TESTS)')
 
 test-dist-clients: dist-clients ## install the clients' packages and the Go client's module into new applications
 	cd scripts/dist/tests && python3 -B -m unittest -v test_clients

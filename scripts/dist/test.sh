@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: scripts/dist/test.sh packages|containers [ARGUMENTS OF unittest]
+# Usage: scripts/dist/test.sh packages|containers|kubernetes [ARGUMENTS OF unittest]
 # Installs the tools of a test, and runs it on bin/rondel. The test has its own network, mounts and
 # processes, so it reaches no other machine and leaves nothing running. It needs root on Debian.
 set -euo pipefail
@@ -26,6 +26,19 @@ cached() {
 	echo "$*" >"$1.done"
 }
 
+# conda NAME PACKAGE... installs packages of conda-forge into $CACHE/NAME.
+conda() {
+	command -v micromamba >/dev/null || fail "Compose, Node, Helm and Kubernetes come from conda-forge: install micromamba"
+	cached "$CACHE/$1" micromamba create -qy -p "$CACHE/$1" --override-channels -c conda-forge "${@:2}"
+}
+
+# express installs Node and the packages of examples/express.
+express() {
+	conda node nodejs=22
+	cached "$CACHE/express" env PATH="$CACHE/node/bin:/usr/bin:/bin" sh -ec "mkdir $CACHE/express; cp examples/express/package.json $CACHE/express
+		cd $CACHE/express; npm install # $(cksum <examples/express/package.json)"
+}
+
 [ "$(id -u)" = 0 ] || fail "this test creates namespaces: run it as root"
 mkdir -p "$CACHE"
 system curl dnsmasq-base iproute2 openssl python3
@@ -39,17 +52,22 @@ packages)
 	scripts/dist/package.sh bin/rondel "$("${GO:-go}" env GOARCH)" bin/packages
 	;;
 containers)
-	tests=(test_compose test_containers)
+	tests=(test_compose)
 	system aardvark-dns buildah busybox-static iptables netavark nginx podman procps redis-server runc
-	command -v micromamba >/dev/null || fail "Compose, Node, Helm and Kubernetes come from conda-forge: install micromamba"
-	cached "$CACHE/tools" micromamba create -qy -p "$CACHE/tools" --override-channels -c conda-forge \
-		docker-compose=5.5.1 etcd=3.4.16 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 kubernetes-server=1.34.3
-	cached "$CACHE/node" micromamba create -qy -p "$CACHE/node" --override-channels -c conda-forge nodejs=22
-	cached "$CACHE/express" env PATH="$CACHE/node/bin:/usr/bin:/bin" sh -ec "mkdir $CACHE/express; cp examples/express/package.json $CACHE/express
-		cd $CACHE/express; npm install # $(cksum <examples/express/package.json)"
+	conda tools docker-compose=5.5.1
+	express
 	PATH="$CACHE/tools/bin:$PATH"
 	;;
-*) fail "name a test: packages or containers" ;;
+kubernetes)
+	tests=(test_chart test_kubernetes)
+	system buildah busybox-static catatonit conntrack containerd containernetworking-plugins iptables procps prometheus redis-server runc
+	conda kubernetes coredns=1.8.4 etcd=3.4.16 kubernetes-helm=4.2.0 kubernetes-{client,node,server}=1.34.3
+	express
+	cached "$CACHE/release" sh -ec "mkdir $CACHE/release; git archive $LAST_RELEASE | tar -xC $CACHE/release
+		CGO_ENABLED=0 ${GO:-go} build -C $CACHE/release -o rondel ."
+	PATH="$CACHE/kubernetes/bin:$PATH"
+	;;
+*) fail "name a test: packages, containers or kubernetes" ;;
 esac
 
 cd scripts/dist/tests

@@ -20,10 +20,10 @@ def stand_in(name, prepare="", command="sh"):
         buildah commit --rm $c docker.io/library/{name}""")
 
 
-def build_rondel():
-    """Builds the Dockerfile's last stage around bin/rondel."""
+def build_rondel(binary=ROOT / "bin/rondel", name="docker.io/library/rondel"):
+    """Builds the Dockerfile's last stage around a binary."""
     dockerfile = (ROOT / "Dockerfile").read_text()
     Path("Dockerfile").write_text(dockerfile[dockerfile.rindex("\nFROM"):])
     stand_in(re.findall(r"^FROM (\S+)", dockerfile, re.MULTILINE)[-1])
-    run(f"""mkdir -p build/out/empty; cp {ROOT}/bin/rondel build/out/; cp --parents /etc/ssl/certs/ca-certificates.crt build/
-        buildah build --format docker --pull-never --build-context build=build -t docker.io/library/rondel -f Dockerfile build""")
+    run(f"""mkdir -p build/out/empty; cp {binary} build/out/; cp --parents /etc/ssl/certs/ca-certificates.crt build/
+        buildah build --format docker --pull-never --build-context build=build -t {name} -f Dockerfile build""")

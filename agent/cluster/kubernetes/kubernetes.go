@@ -1,5 +1,3 @@
-// Package kubernetes reads what an agent in a StatefulSet needs from the Kubernetes API: the number of pods, and the
-// zone of its node. These are two GET requests, for which client-go would double the size of the binary.
 package kubernetes
 
 import (

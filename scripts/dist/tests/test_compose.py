@@ -169,5 +169,52 @@ class Guide(PodmanTest):
             self.paste(start)
             self.check(9)
 
+        self.section("Your own Compose file")  # test_own_file tries it
         for block in re.findall(r"```\w+\n(.*?)```", (ROOT / "website/content/docs/compose.md").read_text(), re.DOTALL):
             self.assertIn(block, self.shown, "the guide has a block that was not tried")
+
+    def test_own_file(self):
+        convert, dockerfile, start = self.section("Your own Compose file")
+        page = (ROOT / "website/content/docs/compose.md").read_text()
+        sysctls, root, address = (re.search(f"`({begin}.*?)`", page)[1] for begin in ("sysctls:", "user:", "redis://:"))
+        ports, keys = 'ports: ["127.0.0.1:8080:80", "127.0.0.1:8443:443"]', '"./keys:/etc/letsencrypt:ro", '
+
+        def serves_everything():
+            self.everybody()
+            self.assertEqual(run("curl -fsS --cacert keys/cert.pem https://127.0.0.1:8443/static/a.txt", cwd=self.project), "static")
+
+        with self.step("users log in with HTTPS, static files and a Redis without a password"):
+            self.paste("""mkdir -p keys public/static; echo static > public/static/a.txt
+                openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -addext subjectAltName=IP:127.0.0.1 \
+                    -keyout keys/key.pem -out keys/cert.pem""")
+            self.edit("nginx.conf", "listen 80;", """listen 80; listen 443 ssl; location /static/ { root /usr/share/nginx/html; }
+                ssl_certificate /etc/letsencrypt/cert.pem; ssl_certificate_key /etc/letsencrypt/key.pem;""")
+            self.edit("compose.yaml", r"ports: .*?volumes: \[", f"{ports}\n    volumes: [{keys}")
+            self.edit("compose.yaml", re.escape(address), "redis://redis:6379")
+            self.edit("compose.yaml", "--requirepass .*", "--protected-mode no\n")
+            begin, login = self.section("The starting point")
+            run(begin)
+            self.assertEqual(eventually(self.paste, login), "Welcome, ada")
+
+        with self.step("an agent with the converted file replaces both, and the users stay logged in"):
+            self.paste(convert)
+            stop, config, service, _ = self.section("Replace the two services")
+            self.paste(stop + "chmod 644 keys/key.pem")
+            run("docker build -t shop-rondel -f - .", input=dockerfile, cwd=self.project)
+            Path(self.project, "rondel.hcl").write_text(config)
+            self.edit("rondel.hcl", r'^service "app".*?^}', (self.project / "site.hcl").read_text())
+            self.edit("compose.yaml", r"^  nginx:.*", service.replace("image: rondel", "image: shop-rondel"))
+            self.edit("compose.yaml", r"ports: .*?volumes: \[", f"{ports}\n    {sysctls}\n    volumes: [{keys}")
+            self.edit("compose.yaml", "redis://redis:6379", address)
+            self.paste(start)
+            eventually(serves_everything, seconds=60)
+
+        with self.step("as root, the agent reads a key that only root may read"):
+            self.edit("compose.yaml", re.escape(sysctls), root)
+            self.paste("chmod 600 keys/key.pem; docker compose up --wait rondel")
+            eventually(serves_everything, seconds=60)
+
+        with self.step("health names a client without a password"):
+            self.edit("compose.yaml", re.escape(address), "redis://redis:6379")
+            self.paste("docker compose up --detach app")
+            eventually(lambda: self.assertIn("sent no password", self.paste("docker compose exec rondel rondel health 2>&1")), seconds=60)

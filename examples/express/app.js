@@ -6,8 +6,15 @@ import express from "express";
 import session from "express-session";
 import { createClient } from "redis";
 
-// Without a listener for errors, the process exits when its Redis restarts.
-const client = createClient({ url: process.env.REDIS_URL }).on("error", (error) => console.error(`Redis: ${error.message}`));
+const client = createClient({ url: process.env.REDIS_URL, pingInterval: 1000, socket: { connectTimeout: 2000 } });
+client.on("error", console.error); // without a listener, the process exits when the server restarts
+// Reconnect after 15 s without a reply to a ping.
+const silence = setInterval(() => {
+  if (!client.isReady) return;
+  client.destroy();
+  client.connect().catch(console.error);
+}, 15000).unref();
+client.on("ready", () => silence.refresh()).on("ping-interval", () => silence.refresh());
 await client.connect();
 
 const secret = /** @type {string} */ (process.env.SESSION_SECRET);

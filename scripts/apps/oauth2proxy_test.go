@@ -23,7 +23,7 @@ import (
 // oauth2Proxy returns a machine's instance of oauth2-proxy.
 func (s *site) oauth2Proxy(m *machine, provider string, flags ...string) agents.Program {
 	return agents.Program{Path: *installed + "/oauth2-proxy/bin/oauth2-proxy", Args: append(flags,
-		"--session-store-type=redis", "--redis-connection-url=redis://"+m.redis+"/0?read_timeout=15s",
+		"--session-store-type=redis", "--redis-connection-url=redis://"+m.redis+"/0?read_timeout=15s&dial_timeout=2s",
 		"--cookie-refresh=1s", "--cookie-secure=false", "--cookie-secret=0123456789abcdef0123456789abcdef",
 		"--http-address="+m.App(), "--email-domain=*",
 		"--provider=oidc", "--client-id=site", "--client-secret="+password, "--skip-oidc-discovery",

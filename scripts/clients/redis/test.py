@@ -70,6 +70,7 @@ EXAMPLES = {
 }
 
 DEBIAN = {
+    ".": ["iproute2", "iptables"],  # for remote.py
     "php": ["php-cli", "php-redis", "php-predis", "php-symfony-http-foundation", "php-illuminate-container", "php-illuminate-session", "php-illuminate-redis", "php-illuminate-cache"],
     "ruby": ["ruby-redis-rack", "ruby-redis-actionpack", "ruby-webrick"],
 }
@@ -137,6 +138,7 @@ class Running:
                 if self.process.poll() is not None:
                     raise AssertionError(f"the application ended with {self.process.returncode}")
                 time.sleep(0.1)
+        self.close()
         raise AssertionError("the application does not listen")
 
     def send(self, method, path, jar=None):

@@ -6,4 +6,5 @@ if [ -z "${TEST_CLUSTER:-}" ]; then
 	"${GO:-go}" build -o bin/test-cluster ./scripts/clients/cluster
 	export TEST_CLUSTER="$PWD/bin/test-cluster"
 fi
-exec python3 scripts/clients/redis/test.py "$@"
+python3 scripts/clients/redis/test.py "$@"
+exec python3 -B scripts/clients/redis/remote.py "$@"

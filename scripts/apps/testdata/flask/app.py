@@ -13,8 +13,8 @@ URL = "redis://" + os.environ["REDIS"]
 app = Flask(__name__)
 app.config.update(
     SESSION_TYPE="redis",
-    SESSION_REDIS=redis.from_url(URL + "/0?socket_timeout=15"),
-    RATELIMIT_STORAGE_URI=URL + "/1?socket_timeout=15",
+    SESSION_REDIS=redis.from_url(URL + "/0?socket_timeout=15&socket_connect_timeout=2"),
+    RATELIMIT_STORAGE_URI=URL + "/1?socket_timeout=15&socket_connect_timeout=2",
     RATELIMIT_STRATEGY=sys.argv[1],
     RATELIMIT_HEADERS_ENABLED=True,
 )

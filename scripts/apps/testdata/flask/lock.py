@@ -10,9 +10,9 @@ from flask_session import Session
 URL = "redis://" + os.environ["REDIS"]
 
 app = Flask(__name__)
-app.config.update(SESSION_TYPE="redis", SESSION_REDIS=redis.from_url(URL + "/0?socket_timeout=15"))
+app.config.update(SESSION_TYPE="redis", SESSION_REDIS=redis.from_url(URL + "/0?socket_timeout=15&socket_connect_timeout=2"))
 Session(app)
-locks = redis.from_url(URL + "/1?socket_timeout=15")
+locks = redis.from_url(URL + "/1?socket_timeout=15&socket_connect_timeout=2")
 
 
 @app.post("/login")

@@ -6,6 +6,15 @@ require 'rack'
 server = "redis://#{ENV['REDIS_HOST']}:#{ENV['REDIS_PORT']}/0"
 ttl = ENV['TTL'].to_i
 
+# Takes the settings of a recipe from redis.md, as Rails.application.config does.
+Config = Struct.new(:session, :cache_store) do
+  def session_store(_name, **options) = self.session = options
+end
+# By default the cache waits for 1 s and never tries again. It takes an error for "no session",
+# which logs the user out.
+config = Config.new({ servers: [server] }, [:redis_cache_store, { url: server, read_timeout: 10, reconnect_attempts: 3 }])
+eval(ENV['RECIPE'].to_s)
+
 app = lambda do |env|
   session = env['rack.session']
   show = lambda do
@@ -41,12 +50,10 @@ if ENV['APP'].to_s.start_with?('rails')
   options = { expire_after: ttl, key: '_app_session' }
   if ENV['APP'] == 'rails'
     require 'redis-actionpack'
-    sessions = ActionDispatch::Session::RedisStore.new(app, servers: [server], signed: false, **options)
+    sessions = ActionDispatch::Session::RedisStore.new(app, signed: false, **config.session, **options)
   else
     require 'active_support/cache/redis_cache_store'
-    # By default the cache waits for 1 s and never tries again. It takes an error for "no session",
-    # which logs the user out.
-    cache = ActiveSupport::Cache::RedisCacheStore.new(url: server, read_timeout: 10, reconnect_attempts: 3)
+    cache = ActiveSupport::Cache::RedisCacheStore.new(**config.cache_store.last)
     sessions = ActionDispatch::Session::CacheStore.new(app, cache: cache, **options)
   end
   stack = ActionDispatch::Cookies.new(sessions)

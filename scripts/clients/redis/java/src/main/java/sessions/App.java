@@ -1,10 +1,14 @@
 package sessions;
 
+import io.lettuce.core.SocketOptions;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpSession;
+import java.time.Duration;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.LettuceClientOptionsBuilderCustomizer;
+import org.springframework.context.annotation.Bean;
 import org.springframework.http.ResponseEntity;
 import org.springframework.session.FindByIndexNameSessionRepository;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -23,6 +27,16 @@ public class App {
 
     public static void main(String[] args) {
         SpringApplication.run(App.class, args);
+    }
+
+    @Bean
+    LettuceClientOptionsBuilderCustomizer redisTimeouts() {
+        Duration lost = Duration.ofSeconds(5);
+        return options -> options.socketOptions(SocketOptions.builder()
+                .connectTimeout(Duration.ofSeconds(2))
+                .keepAlive(SocketOptions.KeepAliveOptions.builder().enable().idle(lost).interval(Duration.ofSeconds(1)).build())
+                .tcpUserTimeout(SocketOptions.TcpUserTimeoutOptions.builder().enable().tcpUserTimeout(lost).build())
+                .build());
     }
 
     private static ResponseEntity<String> show(HttpSession session) {

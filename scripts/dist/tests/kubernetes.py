@@ -67,4 +67,5 @@ class KubernetesTest(ImageTest):
         eventually(lambda: self.assertGreaterEqual(sum(c["restartCount"] for c in self.containers()), before + len(self.containers())))
 
     def containers(self):
-        return [pod["status"]["containerStatuses"][0] for pod in self.get("pods -l app.kubernetes.io/name=rondel")["items"]]
+        pods = self.get("pods -l app.kubernetes.io/name=rondel")["items"]
+        return [container for pod in pods for container in pod["status"].get("containerStatuses", [])[:1]]

@@ -29,6 +29,7 @@ type Clock struct {
 	others map[member.ID]reading
 	offset int64 // ms, from own to the cluster's time
 	rival  int64 // the same to the other clock in the middle, if there is an even number
+	lowest int64 // the same to the earliest clock that may turn out to be the median
 
 	known       int     // clocks of members, this one's included
 	hasMajority bool    // these are most members
@@ -36,8 +37,9 @@ type Clock struct {
 	othersStamp *uint64 // see OnOthersStamp; nil before the first lease
 }
 
-// reading is the epoch of another member's clock, and when it was read.
-type reading struct{ epoch, at int64 }
+// reading is how many milliseconds another member's clock is ahead of this machine's, and when it was read. An epoch
+// would be less exact later, since Mono drifts.
+type reading struct{ ahead, at int64 }
 
 func epochOf(t Time) int64 { return t.Wall - t.Mono/1e6 }
 
@@ -64,6 +66,9 @@ func (s *Store) readClock(t Time) {
 	c.own, s.view.now = own, Time{Mono: t.Mono, Wall: t.Wall + c.offset}
 	if isOff(moved) {
 		c.offset, s.view.now.Wall = c.offset-moved, s.view.now.Wall-moved
+		for id, r := range c.others {
+			c.others[id] = reading{r.ahead - moved, r.at}
+		}
 		s.CompareClocks()
 	}
 }
@@ -75,7 +80,7 @@ func (s *Store) OnPeerClock(id member.ID, ahead time.Duration) {
 		c.others = map[member.ID]reading{}
 	}
 	if id != s.view.ID {
-		c.others[id] = reading{epoch: c.own + ahead.Milliseconds(), at: s.view.now.Mono}
+		c.others[id] = reading{ahead: ahead.Milliseconds(), at: s.view.now.Mono}
 	}
 	s.CompareClocks()
 }
@@ -105,10 +110,13 @@ func (s *Store) compareClocks(likely int64) {
 		m := table.ByID(id)
 		return (m == nil || m.State == ring.Down) && s.view.now.Since(r.at) > readingLife
 	})
-	epochs := []int64{c.own}
-	for id, r := range c.others {
-		if table.ByID(id) != nil {
-			epochs = append(epochs, r.epoch)
+	epochs, unread := []int64{c.own}, 0
+	for i := range table.Members {
+		m := &table.Members[i]
+		if r, ok := c.others[m.ID]; ok {
+			epochs = append(epochs, c.own+r.ahead)
+		} else if m.ID != s.view.ID && m.State != ring.Down {
+			unread++
 		}
 	}
 	slices.Sort(epochs)
@@ -124,7 +132,7 @@ func (s *Store) compareClocks(likely int64) {
 			s.DropOldHints()
 		}
 	}
-	s.follow(epochs, likely)
+	s.follow(epochs, unread, likely)
 }
 
 // mostAgree reports whether some sorted clocks include those of most members, with the same time.
@@ -134,15 +142,20 @@ func (s *Store) mostAgree(epochs []int64) bool {
 	return s.view.table.Epoch != 0 && 2*len(agreeing) > len(s.view.table.Members)
 }
 
-// follow takes the median of some sorted clocks as the cluster's time. Of two in the middle, it takes the one nearer
-// to a likely time. So even in a cluster of two, one clock cannot move the time.
-func (s *Store) follow(epochs []int64, likely int64) {
-	c := &s.Clock
-	near, far := epochs[(len(epochs)-1)/2], epochs[len(epochs)/2]
-	if milliseconds(far-likely).Abs() < milliseconds(near-likely).Abs() {
-		near, far = far, near
+// follow takes the median of some sorted clocks as the cluster's time. If several may be the median, it takes the one
+// nearest to a likely time. So even in a cluster of two, one clock cannot move the time.
+func (s *Store) follow(epochs []int64, unread int, likely int64) {
+	c, all := &s.Clock, len(epochs)+unread
+	middle := epochs[(len(epochs)-1)/2 : len(epochs)/2+1]
+	possible := epochs[max((all-1)/2-unread, 0):min(all/2+1, len(epochs))] // whatever the unread clocks show
+	byDistance := func(a, b int64) int { return cmp.Compare(milliseconds(a-likely).Abs(), milliseconds(b-likely).Abs()) }
+	near := slices.MinFunc(middle, byDistance)
+	// The clocks that have been read may be mostly the wrong ones. They overrule only a time that nobody has confirmed.
+	if c.hasAgreed || c.isGuided() || standsAlone(near, epochs) {
+		near = slices.MinFunc(possible, byDistance)
 	}
-	if c.rival = far - c.own; !isOff(near - c.own) {
+	c.rival, c.lowest = slices.MaxFunc(middle, byDistance)-c.own, possible[0]-c.own
+	if !isOff(near - c.own) {
 		near = c.own
 	}
 	step := near - c.own - c.offset
@@ -150,4 +163,9 @@ func (s *Store) follow(epochs []int64, likely int64) {
 	if milliseconds(step).Abs() > ClockAllowance {
 		s.step.out.Redate = true
 	}
+}
+
+// standsAlone reports whether one of some clocks is far from all the others.
+func standsAlone(epoch int64, epochs []int64) bool {
+	return len(slices.DeleteFunc(slices.Clone(epochs), func(e int64) bool { return milliseconds(e-epoch).Abs() > MaxClockSkew })) == 1
 }

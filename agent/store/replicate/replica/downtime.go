@@ -80,7 +80,8 @@ func (s *Store) correctDowntime(epochs []int64) {
 	if isDecided && (median < epoch || !serves) {
 		epoch = max(median, min(d.first, d.last))
 	}
-	if isOff(epoch - d.epoch) {
+	wasHidden := d.epoch == d.last && isOff(s.Clock.own-d.last) // by this machine's clock, which is behind
+	if isOff(epoch-d.epoch) || wasHidden && epoch > d.epoch {
 		s.shiftLoaded(milliseconds(d.epoch - epoch))
 		d.epoch = epoch
 	}

@@ -184,6 +184,17 @@ func TestSim_wrongClockBesideOneRightOne(t *testing.T) {
 	}
 }
 
+// In the first two seeds a member has read two wrong clocks and no other right one. In the third, a clock that is behind
+// hides less than a second of downtime. In the last, a member takes its time from a reading that is some seconds old.
+func TestSim_fewOrOldReadings(t *testing.T) {
+	t.Parallel()
+	for _, n := range []uint64{107101605, 107201157, 107100488, 107101003} {
+		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
+			t.Errorf("%v: %v", w.scenario, w.check.broken)
+		}
+	}
+}
+
 func restartWithWrongClocks(seed uint64) *world {
 	o := &outage{world: newWorld(scenario{
 		seed: seed, members: []int{3, 3, 5}[seed%3], disk: seed%2 == 0, refuse: seed%5 == 0, wrongClocks: true,

@@ -122,10 +122,10 @@ func (s *Store) compareClocks(likely int64) {
 	slices.Sort(epochs)
 	knewNone := c.known <= 1
 	c.known, c.hasMajority = len(epochs), table.Epoch != 0 && 2*len(epochs) > len(table.Members)
-	c.hasAgreed = c.hasAgreed || s.mostAgree(epochs)
+	agrees := s.mostAgree(epochs)
 	if d := &s.downtime; d.inDoubt {
 		s.correctDowntime(epochs)
-		if likely = d.epoch; d.inDoubt { // what is logged meanwhile fits the dates that the log has
+		if likely = d.epoch; d.inDoubt && !c.hasMajority { // what is logged meanwhile fits the dates that the log has
 			epochs = []int64{likely}
 		}
 		if knewNone && c.known > 1 {
@@ -133,6 +133,7 @@ func (s *Store) compareClocks(likely int64) {
 		}
 	}
 	s.follow(epochs, unread, likely)
+	c.hasAgreed = c.hasAgreed || agrees
 }
 
 // mostAgree reports whether some sorted clocks include those of most members, with the same time.
@@ -151,7 +152,7 @@ func (s *Store) follow(epochs []int64, unread int, likely int64) {
 	byDistance := func(a, b int64) int { return cmp.Compare(milliseconds(a-likely).Abs(), milliseconds(b-likely).Abs()) }
 	near := slices.MinFunc(middle, byDistance)
 	// The clocks that have been read may be mostly the wrong ones. They overrule only a time that nobody has confirmed.
-	if c.hasAgreed || c.isGuided() || standsAlone(near, epochs) {
+	if c.hasAgreed || standsAlone(near, epochs) {
 		near = slices.MinFunc(possible, byDistance)
 	}
 	c.rival, c.lowest = slices.MaxFunc(middle, byDistance)-c.own, possible[0]-c.own

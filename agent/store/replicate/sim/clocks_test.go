@@ -184,11 +184,11 @@ func TestSim_wrongClockBesideOneRightOne(t *testing.T) {
 	}
 }
 
-// In the first two seeds a member has read two wrong clocks and no other right one. In the third, a clock that is behind
-// hides less than a second of downtime. In the last, a member takes its time from a reading that is some seconds old.
+// In these seeds a member has read only some of the clocks, takes its time from a reading that is seconds old, or loads
+// a log whose dates are wrong. In 107100488, a clock that is behind hides less than a second of downtime.
 func TestSim_fewOrOldReadings(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{107101605, 107201157, 107100488, 107101003} {
+	for _, n := range []uint64{107101605, 107201157, 107100488, 107101003, 107101434, 107101462, 107102583, 107103035} {
 		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
 			t.Errorf("%v: %v", w.scenario, w.check.broken)
 		}

@@ -60,7 +60,7 @@ containers)
 	;;
 kubernetes)
 	tests=(test_chart test_kubernetes)
-	system buildah busybox-static catatonit conntrack containerd containernetworking-plugins iptables procps prometheus redis-server runc
+	system aardvark-dns buildah busybox-static catatonit conntrack containerd containernetworking-plugins iptables netavark procps prometheus redis-server runc
 	conda kubernetes coredns=1.8.4 etcd=3.4.16 kubernetes-helm=4.2.0 kubernetes-{client,node,server}=1.34.3
 	express
 	cached "$CACHE/release" sh -ec "mkdir $CACHE/release; git archive $LAST_RELEASE | tar -xC $CACHE/release

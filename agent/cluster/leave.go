@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/consensus"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -56,20 +58,24 @@ func (c *Control) OthersStay() bool {
 }
 
 // AwaitRemoval waits until Raft does not count on this server's vote any more. The entry that then removes the
-// server may never reach it.
-func (c *Control) AwaitRemoval(ctx context.Context) {
+// server may never reach it. It reports false if the server still votes after a while.
+func (c *Control) AwaitRemoval(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	t := time.NewTicker(pollInterval)
 	defer t.Stop()
 	for {
 		list, _, _, err := c.Raft.Servers(ctx)
-		if err != nil || !votes(list, c.Self) {
-			return
+		if errors.Is(err, consensus.ErrNotRunning) || err == nil && !votes(list, c.Self) { // Raft stops at its removal
+			return true
+		}
+		// A server that lost its vote while it was down learns that only from what the leader publishes.
+		if voters := c.Voters(); len(voters) > 0 && !slices.Contains(voters, c.Self) {
+			return true
 		}
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case <-t.C:
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -199,6 +200,44 @@ func TestHealth_doesNotAskToStartAMemberThatRuns(t *testing.T) {
 		got := c.Member("m1").Get("/v1/health/agent").Error
 		if strings.Contains(strings.ToLower(got), "start m") || !strings.Contains(got, "the data of m2 and m3") || !strings.Contains(got, "raft recover m2 m3") {
 			t.Errorf("health: %s", got)
+		}
+	})
+}
+
+func TestStatefulSet_scalesDownWhileAPodThatStaysIsDown(t *testing.T) {
+	for _, down := range []time.Duration{2 * time.Second, 10 * time.Second, 70 * time.Second} {
+		t.Run(down.String(), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := newStatefulSet(t, 5, config.Disk)
+				s.Stop("m1")
+				<-time.After(down)
+				s.scale(2, 0)
+				s.Await("the pod that runs is the only voter", 10*time.Second, func() bool {
+					c := s.Member("m2").Cluster
+					return c.Leading() && len(c.Voters()) == 1
+				})
+				s.Restart("m1", true)
+				s.wantWhole()
+			})
+		})
+	}
+}
+
+func TestLeave_ofAMemberThatLostItsVoteWhileItWasDown(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 6, agenttest.OnDisk(t.TempDir()))
+		c.Await("five members vote", time.Minute, func() bool { return len(c.Member(c.Leader()).Cluster.Voters()) == 5 })
+		leader := c.Member(c.Leader())
+		i := slices.IndexFunc(c.Members(), func(m *agenttest.Member) bool {
+			return m != leader && slices.Contains(leader.Cluster.Voters(), m.Cluster.Self)
+		})
+		name := c.Members()[i].Name
+		c.Crash(name)
+		<-time.After(time.Minute)
+		m := c.Restart(name, true)
+		c.WaitHealthy(time.Minute)
+		if err := errors.Join(m.Lifecycle.Leave(t.Context(), false), m.Wait()); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -36,7 +36,7 @@ type Cluster interface {
 	AskToLeave(ctx context.Context, idle time.Duration) error
 	Stay(context.Context) error // takes AskToLeave back
 	AskToBeRemoved(context.Context) error
-	AwaitRemoval(context.Context)
+	AwaitRemoval(context.Context) bool // false: Raft still counts this member's vote
 	AnnounceLeave(context.Context)
 }
 
@@ -120,7 +120,8 @@ func (l *Lifecycle) TryLeave(ctx context.Context) {
 
 // handOver has the others take over all that is here, and remove this member from the
 // table and from Raft. If the take-over fails, or patience ends before it, the member stays, unless
-// forced. After it there is no way back, so patience does not limit the removal.
+// forced. After it there is no way back, so patience does not limit the removal. A member that Raft
+// does not release only stops, because under a new id it could never give the cluster its vote again.
 func (l *Lifecycle) handOver(ctx, patience context.Context, force bool) error {
 	c := l.parts.Cluster
 	c.StepDown(ctx)
@@ -148,7 +149,10 @@ func (l *Lifecycle) handOver(ctx, patience context.Context, force bool) error {
 	if err != nil {
 		l.log.Warn("leaving although the table still contains this member", "error", err)
 	}
-	c.AwaitRemoval(ctx)
+	if !c.AwaitRemoval(ctx) && !force {
+		l.Reach(Stopping) // its ports are closed already
+		return fault.New(fault.ErrUnavailable, errors.New("the cluster still needs this member's vote, so it stops and keeps its data; start it again, and let it leave when `rondel health` passes"))
+	}
 	return nil
 }
 

@@ -15,6 +15,7 @@ type pair struct {
 	otherGoes bool // as soon as this member begins to leave
 	leaving   atomic.Bool
 	removed   bool
+	needed    bool // Raft keeps its vote
 }
 
 func (p *pair) Alone() bool         { return p.otherGoes && p.leaving.Load() }
@@ -29,7 +30,11 @@ func (p *pair) AskToLeave(ctx context.Context, _ time.Duration) error {
 }
 
 func (p *pair) AskToBeRemoved(ctx context.Context) error { return ctx.Err() }
-func (p *pair) AwaitRemoval(ctx context.Context)         { p.removed = ctx.Err() == nil }
+
+func (p *pair) AwaitRemoval(ctx context.Context) bool {
+	p.removed = ctx.Err() == nil && !p.needed
+	return p.removed
+}
 
 func (*pair) MayLeave(context.Context) error { return nil }
 func (*pair) Stay(context.Context) error     { return nil }
@@ -60,4 +65,18 @@ func TestTryLeave_staysIfItBecomesTheLast(t *testing.T) {
 			t.Errorf("left: %v, state %d", l.HasLeft(), l.State())
 		}
 	})
+}
+
+// A member that has left forgets its id.
+func TestLeave_onlyStopsWhileRaftCountsTheVote(t *testing.T) {
+	for _, force := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &pair{needed: true}
+			l := New(Parts{p, p, p}, hclog.NewNullLogger())
+			defer time.AfterFunc(time.Second, func() { l.Reach(Closed) }).Stop()
+			if err := l.Leave(t.Context(), force); (err == nil) != force || l.HasLeft() != force || l.State() != Stopping {
+				t.Errorf("force: %v, error: %v, left: %v, state %d", force, err, l.HasLeft(), l.State())
+			}
+		})
+	}
 }

@@ -133,11 +133,13 @@ func (t *term) reconcileOnce(ctx context.Context, since followers) (hurry bool, 
 	return err == nil, err
 }
 
-// availability returns the members that are alive, and those of them that give up their vote.
+// availability returns the members that are alive, and those of them that give up their vote. One that has left the
+// table is alive until it has left gossip too.
 func availability(table *ring.Table, view []GossipMember) (alive, resigning map[member.ID]bool) {
 	alive, resigning = make(map[member.ID]bool), make(map[member.ID]bool)
 	for _, s := range view {
 		m := table.ByID(s.ID)
+		alive[s.ID] = m == nil && (s.Status == member.Alive || s.Status == member.Leaving)
 		if s.Status != member.Alive || m == nil || m.State == ring.Down {
 			continue
 		}

@@ -173,19 +173,22 @@ func (p *poll) canVote(id member.ID) bool {
 
 // handOver lets another server lead where this one was removed from the table.
 func (p *poll) handOver() (Step, bool) {
-	if len(p.Table.Members) > 0 && p.Table.ByID(p.Self) == nil && p.livingVoters() > 0 {
+	if p.Table.ByID(p.Self) == nil && slices.ContainsFunc(p.voters, func(s Server) bool { return p.Alive(s.ID) }) {
 		return Step{Kind: StepTransfer, Server: Server{ID: p.Self}}, true
 	}
 	return Step{}, false
 }
 
-func (p *poll) livingVoters() (n int) {
-	for _, s := range p.voters {
-		if s.ID == p.Self || p.Alive(s.ID) {
-			n++
+// keepsMajority reports whether most voters are alive after one has lost its vote. Those that have left
+// the table count while they run: they wait until they have lost their votes too.
+func (p *poll) keepsMajority(without member.ID) bool {
+	living := 0
+	for _, s := range slices.Concat(p.voters, p.gone) {
+		if s.Voter && s.ID != without && (s.ID == p.Self || p.Alive(s.ID)) {
+			living++
 		}
 	}
-	return n
+	return living > (p.votes()-1)/2
 }
 
 // votes counts the voters there are, absent and gone ones included.
@@ -222,9 +225,8 @@ func (p *poll) promote() (Step, bool) {
 // remove removes servers that are gone, as long as the voters that are alive are a majority of
 // those that remain.
 func (p *poll) remove() (Step, bool) {
-	total := p.votes()
 	for _, s := range p.gone {
-		if s.ID == p.Self || s.Voter && p.livingVoters() <= (total-1)/2 {
+		if s.ID == p.Self || s.Voter && !p.keepsMajority(s.ID) {
 			continue
 		}
 		return Step{StepRemove, s}, true
@@ -235,8 +237,7 @@ func (p *poll) remove() (Step, bool) {
 // demoteAbsent takes the votes of absent members, once others have replaced them. An even number
 // of votes needs no replacement: one vote less tolerates as many failures.
 func (p *poll) demoteAbsent() (Step, bool) {
-	total := p.votes()
-	if len(p.absent) == 0 || len(p.voters) < p.target && total%2 == 1 || p.livingVoters() <= (total-1)/2 {
+	if len(p.absent) == 0 || len(p.voters) < p.target && p.votes()%2 == 1 || !p.keepsMajority(p.absent[0].ID) {
 		return Step{}, false
 	}
 	for _, s := range p.absent {
@@ -271,11 +272,7 @@ func (p *poll) demote() (Step, bool) {
 		return cmp.Compare(rank(a), rank(b))
 	})
 	last := worst[len(worst)-1]
-	living := p.livingVoters()
-	if p.Alive(last.ID) {
-		living--
-	}
-	if living <= (p.votes()-1)/2 {
+	if !p.keepsMajority(last.ID) {
 		return Step{}, false
 	}
 	return Step{StepDemote, last}, true

@@ -191,6 +191,11 @@ func TestNextStep_cases(t *testing.T) {
 				e.Alive = not(2, 3)
 			}, Step{},
 		},
+		"those who are gone but run help to take the vote of one that is down": {
+			func(e *Electorate) {
+				e.Servers, e.Table.Members, e.Alive, e.Absent = slices.Clone(three), e.Table.Members[:2], not(2), is(2)
+			}, Step{StepDemote, Server{id(2), at(2), true}},
+		},
 		"of two, one votes": {
 			func(e *Electorate) { e.Servers, e.Table.Members = three[:2:2], e.Table.Members[:2] },
 			Step{StepDemote, Server{id(2), at(2), true}},

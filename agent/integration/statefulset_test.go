@@ -39,7 +39,9 @@ func newStatefulSet(t *testing.T, size int, d config.Durability) *statefulSet {
 	t.Helper()
 	s := &statefulSet{t: t}
 	s.Cluster = agenttest.NewEmptyCluster(t, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), agenttest.InStatefulSet(s), agenttest.Expect(1),
-		agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster, _ = cfg.Cluster.Set(map[string]string{"session.durability": string(d)}) }))
+		agenttest.Configure(func(_ string, cfg *config.Runtime) {
+			cfg.Cluster, _ = cfg.Cluster.Set(map[string]string{"session.durability": string(d)})
+		}))
 	s.scale(size, 0)
 	s.WaitHealthy(time.Minute)
 	p := dialPort(t, s.Cluster, "m1")
@@ -238,6 +240,40 @@ func TestLeave_ofAMemberThatLostItsVoteWhileItWasDown(t *testing.T) {
 		c.WaitHealthy(time.Minute)
 		if err := errors.Join(m.Lifecycle.Leave(t.Context(), false), m.Wait()); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestStatefulSet_refuseModeFollowsTheSize(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 1, config.Disk)
+		if _, err := s.Member("m1").Cluster.Set(t.Context(), map[string]string{"session.on_partition": "refuse"}); err != nil {
+			t.Fatal(err)
+		}
+		minCopies := func() int { return int(s.Member("m1").Sessions.View().Table.Settings.MinCopies) }
+		for _, size := range []int{3, 1, 2} {
+			stop, writes := make(chan struct{}), sync.WaitGroup{}
+			p := dialPort(t, s.Cluster, "m1")
+			writes.Go(func() {
+				for {
+					select {
+					case <-stop:
+						return
+					case <-time.After(50 * time.Millisecond):
+						p.want("SET key1 1", "OK")
+					}
+				}
+			})
+			s.scale(size, 0)
+			s.wantWhole()
+			s.Await("writes need a second copy only if there is a second pod", 5*time.Second, func() bool { return minCopies() == min(size, 2) })
+			close(stop)
+			writes.Wait()
+		}
+		s.Crash("m2") // m1 has the only vote
+		<-time.After(2 * time.Minute)
+		if s.Leader() == "" || minCopies() != 2 {
+			t.Errorf("after a failure the leader is %q, and writes need %d copies", s.Leader(), minCopies())
 		}
 	})
 }

@@ -87,7 +87,33 @@ func (c *Core) planCommands(now time.Duration, d *ring.Draft) (answers []Answer,
 			answers = append(answers, Answer{Op: a.Op, Moved: moved, Err: err})
 		}
 	}
+	planMinCopies(d) // a command may have changed what it depends on
 	return answers, later
+}
+
+// planMinCopies lets a cluster of one accept writes in refuse mode, and demands the second copy again as soon as another
+// member has it. A member that has failed counts until it is removed, so no failure lowers the demand.
+func planMinCopies(d *ring.Draft) {
+	t := d.Table()
+	s := t.Settings
+	if !s.Refuse || s.Replicas == 0 || s.HasBackend() {
+		return
+	}
+	staying := 0
+	for i := range t.Members {
+		if m := &t.Members[i]; !m.Witness && m.State != ring.Leaving {
+			staying++
+		}
+	}
+	switch up := takers(t, 0); {
+	case up > 1:
+		s.MinCopies = 2
+	case up == 1 && staying == 1:
+		s.MinCopies = 1
+	}
+	if s != t.Settings {
+		d.Set(s)
+	}
 }
 
 func (a Drain) plan(_ *Core, d *ring.Draft) (int, error) {

@@ -176,7 +176,7 @@ class Chart(KubernetesTest):
             print(f"({self.teas} requests)", end="")
 
         with self.step("sessions are on disk now, and the operator's setting stays"):
-            self.assertEqual([self.settings()[name] for name in ("session.durability", "ring.reap_after")], ["disk", "1h0m0s"])
+            self.assertEqual([self.settings()[name] for name in ("session.durability", "ring.reap_after")], ["disk", "1h"])
             self.kill_all()
             self.await_size(3)
             eventually(self.buy, site)

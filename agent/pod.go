@@ -27,9 +27,17 @@ type pod struct {
 	problem watch.Value[string] // of the last request for the StatefulSet
 }
 
-// retry repeats a request for a few seconds: a new pod's network may not work yet.
-func retry[T any](ctx context.Context, request func() (T, error)) (T, error) {
-	for deadline := time.Now().Add(5 * time.Second); ; {
+// How long a request is repeated.
+const (
+	// shortRetry covers a new pod whose network does not work yet.
+	shortRetry = 5 * time.Second
+	// stopRetry is longer, since a scale-down that goes unnoticed can cost the majority. It delays each restart during an outage.
+	stopRetry = 30 * time.Second
+)
+
+// retry repeats a request until it succeeds, up to a limit.
+func retry[T any](ctx context.Context, limit time.Duration, request func() (T, error)) (T, error) {
+	for deadline := time.Now().Add(limit); ; {
 		result, err := request()
 		if err == nil || time.Now().After(deadline) {
 			return result, err
@@ -49,7 +57,7 @@ func (p *pod) complete(ctx context.Context, cfg *config.Runtime) {
 	if !ok {
 		return
 	}
-	if replicas, ok := p.replicas(ctx); ok {
+	if replicas, ok := p.replicas(ctx, shortRetry); ok {
 		cfg.Join.BootstrapExpect = replicas
 	}
 	// A pod that was added to a cluster of one must not create another.
@@ -58,14 +66,14 @@ func (p *pod) complete(ctx context.Context, cfg *config.Runtime) {
 		return
 	}
 	var err error
-	if cfg.Node.Zone, err = retry(ctx, func() (string, error) { return p.api.Zone(ctx, p.Node) }); err != nil {
+	if cfg.Node.Zone, err = retry(ctx, shortRetry, func() (string, error) { return p.api.Zone(ctx, p.Node) }); err != nil {
 		p.log.Warn("starting without a zone", "error", err)
 	}
 }
 
 // replicas returns the size of the StatefulSet. If Kubernetes does not tell, it reports that to the operator.
-func (p *pod) replicas(ctx context.Context) (int, bool) {
-	replicas, err := retry(ctx, func() (int, error) { return p.api.Replicas(ctx, p.StatefulSet) })
+func (p *pod) replicas(ctx context.Context, limit time.Duration) (int, bool) {
+	replicas, err := retry(ctx, limit, func() (int, error) { return p.api.Replicas(ctx, p.StatefulSet) })
 	problem := ""
 	if err != nil {
 		problem = "An agent would not notice a scale-down, so let it reach the Kubernetes API: " + err.Error()
@@ -79,11 +87,11 @@ func (p *pod) replicas(ctx context.Context) (int, bool) {
 
 // scaledAway returns those of some members whose pods the StatefulSet no longer has. A size of zero is a stop of all
 // agents, which remain members.
-func (p *pod) scaledAway(ctx context.Context, names ...string) []string {
+func (p *pod) scaledAway(ctx context.Context, limit time.Duration, names ...string) []string {
 	if p.StatefulSet == "" || len(names) == 0 && p.problem.Get() == "" {
 		return nil
 	}
-	replicas, _ := p.replicas(ctx)
+	replicas, _ := p.replicas(ctx, limit)
 	return slices.DeleteFunc(names, func(name string) bool {
 		ordinal, ok := kubernetes.Ordinal(p.StatefulSet, name)
 		return !ok || replicas == 0 || ordinal < replicas
@@ -98,7 +106,7 @@ func (a *Agent) removeScaledAway(ctx context.Context) error {
 			return nil
 		case <-time.After(beat.Next(3 * time.Second)):
 		}
-		for _, name := range a.pod.scaledAway(ctx, a.Cluster.Removable()...) {
+		for _, name := range a.pod.scaledAway(ctx, shortRetry, a.Cluster.Removable()...) {
 			if a.Cluster.RemoveIfHarmless(name) {
 				a.log.Info("removed a failed member, since the StatefulSet no longer has its pod", "member", name)
 			}

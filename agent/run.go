@@ -170,7 +170,7 @@ func (a *Agent) fail(err error) {
 // Close finishes requests, hands this member's sessions over and ends Run, within ctx.
 // The member will come back, unless leave_on_terminate is set or its StatefulSet has been scaled down.
 func (a *Agent) Close(ctx context.Context) error {
-	if node := a.config.Get().Node; node.LeaveOnTerminate || len(a.pod.scaledAway(ctx, node.Name)) > 0 {
+	if node := a.config.Get().Node; node.LeaveOnTerminate || len(a.pod.scaledAway(ctx, stopRetry, node.Name)) > 0 {
 		a.Lifecycle.TryLeave(ctx)
 	}
 	return a.Stop(ctx)

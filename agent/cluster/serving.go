@@ -113,13 +113,14 @@ func (c *Cluster) advice(absent []string, command string) string {
 			running = append(running, m.Name)
 		}
 	}
+	how := verdict.ReturnAdvice(absent, running, c.config.Get().Kubernetes.StatefulSet != "")
 	switch {
 	case len(absent) == 0:
 		return ""
 	case command == "":
-		return ": " + verdict.ReturnAdvice(absent, running)
+		return ": " + how
 	}
-	return fmt.Sprintf(": %s or, if that is impossible, run %s", verdict.ReturnAdvice(absent, running), command)
+	return fmt.Sprintf(": %s or, if that is impossible, run %s", how, command)
 }
 
 // CutAdvice splits a text of Awaited into what is wrong and what to do, which may be "".

@@ -277,3 +277,43 @@ func TestStatefulSet_refuseModeFollowsTheSize(t *testing.T) {
 		}
 	})
 }
+
+func TestStatefulSet_scalesDownDuringAShortOutageOfTheAPI(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 5, config.Disk)
+		s.unreachable.Store(true)
+		time.AfterFunc(25*time.Second, func() { s.unreachable.Store(false) })
+		s.scale(2, 0)
+		s.wantWhole()
+	})
+}
+
+func TestStatefulSet_advisesToScaleBackIfMostPodsCouldNotLeave(t *testing.T) {
+	for name, obstacle := range map[string]func(s *statefulSet) (end func()){
+		"the API is down": func(s *statefulSet) func() {
+			s.unreachable.Store(true)
+			return func() { s.unreachable.Store(false) }
+		},
+		"the only pod that stays is down": func(s *statefulSet) func() {
+			s.Stop("m1")
+			<-time.After(10 * time.Second)
+			return func() { s.Restart("m1", true) }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := newStatefulSet(t, 3, config.Disk)
+				end := obstacle(s)
+				s.scale(1, 0)
+				end()
+				s.Await("health names the remedy", time.Minute, func() bool {
+					return strings.Contains(s.Member("m1").Get("/v1/health/agent").Error, "scale the StatefulSet back to its old size")
+				})
+				s.scale(3, 0)
+				s.wantWhole()
+				s.scale(1, 0)
+				s.wantWhole()
+			})
+		})
+	}
+}

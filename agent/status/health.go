@@ -38,6 +38,7 @@ func (s *Status) evaluate(silent []member.Boot) verdict.Verdict {
 	}
 	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings(), Removal: c}
 	f.Sick, f.TooFar = c.Roster.LastVerdicts(), gossip.Profile(c.Config().Join.Profile).TooFar
+	f.InStatefulSet = c.Config().Kubernetes.StatefulSet != ""
 	if t.Epoch > 0 {
 		f.Own = append(f.Own, s.userFindings()...)
 	}

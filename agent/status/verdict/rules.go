@@ -37,6 +37,8 @@ type Facts struct {
 	Own []Finding
 	// Removal knows when members may be given up, and what that loses.
 	Removal Removal
+	// InStatefulSet says that the members are pods.
+	InStatefulSet bool
 }
 
 // Removal returns the commands that remove members, each with what it loses. They are "" while it is too early.
@@ -231,14 +233,14 @@ func (f Facts) leadership() []Finding {
 		for _, m := range f.Present {
 			running = append(running, m.Name)
 		}
-		how := ReturnAdvice(away, running)
+		how := ReturnAdvice(away, running, f.InStatefulSet)
 		advice += ". " + strings.ToUpper(how[:1]) + how[1:] + prefixed(", or if lost permanently, run ", f.Removal.RecoverAdvice(away))
 	}
 	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}
 }
 
 // ReturnAdvice says how absent members return. One whose name a running agent has needs no start: it has lost its data.
-func ReturnAdvice(absent, running []string) string {
+func ReturnAdvice(absent, running []string, inStatefulSet bool) string {
 	var stopped, emptied, steps []string
 	for _, name := range absent {
 		if slices.Contains(running, name) {
@@ -248,7 +250,11 @@ func ReturnAdvice(absent, running []string) string {
 		}
 	}
 	if len(stopped) > 0 {
-		steps = append(steps, "start "+member.List(stopped))
+		step := "start " + member.List(stopped)
+		if inStatefulSet {
+			step += " (after a scale-down, scale the StatefulSet back to its old size)"
+		}
+		steps = append(steps, step)
 	}
 	if len(emptied) > 0 {
 		steps = append(steps, "restore the data of "+member.List(emptied)+", which came back with an empty data directory")

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -98,13 +99,28 @@ func (p *pod) scaledAway(ctx context.Context, limit time.Duration, names ...stri
 	})
 }
 
-// removeScaledAway removes the members that could not leave at a scale-down, such as those that were down then.
-func (a *Agent) removeScaledAway(ctx context.Context) error {
+// checkExpect returns an error if the StatefulSet keeps this pod, but has another size than the agent has started with.
+func (p *pod) checkExpect(ctx context.Context, cfg *config.Runtime) error {
+	ordinal, ok := kubernetes.Ordinal(p.StatefulSet, cfg.Node.Name)
+	if replicas, _ := p.replicas(ctx, shortRetry); ok && ordinal < replicas && replicas != cfg.Join.BootstrapExpect {
+		return fmt.Errorf("the StatefulSet went from %d to %d pods before the cluster had formed, so this agent exits to start again", cfg.Join.BootstrapExpect, replicas)
+	}
+	return nil
+}
+
+// followSize removes the members that could not leave at a scale-down, such as those that were down then. While there is no
+// cluster, another size ends the agent, because all must expect the same number. The kubelet then starts it again.
+func (a *Agent) followSize(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(beat.Next(3 * time.Second)):
+		}
+		if a.Cluster.Hello().Cluster == [16]byte{} {
+			if err := a.pod.checkExpect(ctx, a.config.Get()); err != nil {
+				return err
+			}
 		}
 		for _, name := range a.pod.scaledAway(ctx, shortRetry, a.Cluster.Removable()...) {
 			if a.Cluster.RemoveIfHarmless(name) {

@@ -68,7 +68,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	work.run("cluster", a.Cluster.Run)
 	work.run("status", a.Status.Run)
 	if a.pod.StatefulSet != "" {
-		work.run("scaling", a.removeScaledAway)
+		work.run("scaling", a.followSize)
 		work.run("settings", a.Cluster.FollowFiles)
 	}
 	a.Services.Hide(true)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/lifecycle"
 )
 
 // statefulSet is a cluster whose size Kubernetes decides. Each member is the only pod on its node.
@@ -313,6 +314,37 @@ func TestStatefulSet_advisesToScaleBackIfMostPodsCouldNotLeave(t *testing.T) {
 				s.wantWhole()
 				s.scale(1, 0)
 				s.wantWhole()
+			})
+		})
+	}
+}
+
+func TestStatefulSet_formsAfterAChangeOfItsSize(t *testing.T) {
+	for name, c := range map[string]struct{ first, running, then int }{"shrinks": {5, 3, 3}, "grows": {3, 2, 4}} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := &statefulSet{t: t}
+				s.Cluster = agenttest.NewEmptyCluster(t, agenttest.OnDisk(t.TempDir()), agenttest.InStatefulSet(s))
+				s.size.Store(int32(c.first))
+				for range c.running {
+					s.Add()
+				}
+				<-time.After(20 * time.Second)
+				early := s.Members()
+				s.size.Store(int32(c.then))
+				for range c.then - c.running {
+					s.Add()
+				}
+				s.Await("the early agents exit", 10*time.Second, func() bool {
+					return !slices.ContainsFunc(early, func(m *agenttest.Member) bool { return m.Lifecycle.State() != lifecycle.Stopped })
+				})
+				for _, m := range early {
+					if err := m.Wait(); err == nil || !strings.Contains(err.Error(), "before the cluster had formed") {
+						t.Errorf("%s ended with %v", m.Name, err)
+					}
+					s.Restart(m.Name, true)
+				}
+				s.WaitHealthy(time.Minute)
 			})
 		})
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/cluster/kubernetes"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 )
@@ -51,9 +52,9 @@ func retry[T any](ctx context.Context, limit time.Duration, request func() (T, e
 	}
 }
 
-// complete takes bootstrap_expect and the zone from Kubernetes. An agent starts without them too, as it must while the
-// API server is down.
-func (p *pod) complete(ctx context.Context, cfg *config.Runtime) {
+// complete takes bootstrap_expect and the zone from Kubernetes. While the API server is down, an agent starts with the
+// number of its files and the zone of its last run.
+func (p *pod) complete(ctx context.Context, cfg *config.Runtime, dir *datadir.Dir) {
 	ordinal, ok := kubernetes.Ordinal(p.StatefulSet, cfg.Node.Name)
 	if !ok {
 		return
@@ -68,7 +69,10 @@ func (p *pod) complete(ctx context.Context, cfg *config.Runtime) {
 	}
 	var err error
 	if cfg.Node.Zone, err = retry(ctx, shortRetry, func() (string, error) { return p.api.Zone(ctx, p.Node) }); err != nil {
-		p.log.Warn("starting without a zone", "error", err)
+		if t, _ := dir.CachedTable(); t != nil && t.ByID(dir.ID) != nil { // Cluster.AdoptCached logs the error
+			cfg.Node.Zone = t.ByID(dir.ID).Zone
+		}
+		p.log.Warn("starting with the zone of the last run, if there is one", "zone", cfg.Node.Zone, "error", err)
 	}
 }
 

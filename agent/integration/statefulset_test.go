@@ -33,6 +33,9 @@ func (s *statefulSet) Replicas(context.Context, string) (int, error) {
 }
 
 func (s *statefulSet) Zone(_ context.Context, node string) (string, error) {
+	if s.unreachable.Load() {
+		return "", errors.New("connection refused")
+	}
 	return fmt.Sprint("zone", node[1]%3), nil
 }
 
@@ -348,4 +351,15 @@ func TestStatefulSet_formsAfterAChangeOfItsSize(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStatefulSet_aPodKeepsItsZoneWhileTheAPIIsDown(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 3, config.Disk)
+		<-time.After(5 * time.Second)
+		s.unreachable.Store(true)
+		if zone := s.Restart("m3", true).Cluster.Config().Node.Zone; zone != "zone0" {
+			t.Errorf("its zone is %q", zone)
+		}
+	})
 }

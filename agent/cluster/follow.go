@@ -15,18 +15,19 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
 )
 
-// FollowFiles gives the cluster the settings that have changed in this agent's files since its last start. It is for
-// agents that all share one configuration, as in a StatefulSet. What an operator has set by a command stays.
+// FollowFiles gives the cluster the settings that this agent's files set, and the defaults of those that were deleted from them
+// since its last start. It is for agents that all share one configuration, as in a StatefulSet. What an operator has set by a
+// command stays only for the other settings.
 func (c *Cluster) FollowFiles(ctx context.Context) error {
 	path, cfg := c.dir.Path(datadir.Settings), c.config.Get()
 	files, before := map[string]string{}, map[string]string{}
 	text, _ := os.ReadFile(path)
-	_ = json.Unmarshal(text, &before) // without the file, all that the configuration sets counts as changed
+	_ = json.Unmarshal(text, &before) // a new volume has no such file
 	changed := map[string]string{}
 	for option, value := range cfg.Cluster.Values() {
 		files[option] = fmt.Sprint(value)
 		_, isSet := cfg.Origins[option]
-		if last, known := before[option]; known && last != files[option] || !known && isSet {
+		if last, known := before[option]; isSet || known && last != files[option] {
 			changed[option] = files[option]
 		}
 	}

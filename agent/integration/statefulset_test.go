@@ -363,3 +363,27 @@ func TestStatefulSet_aPodKeepsItsZoneWhileTheAPIIsDown(t *testing.T) {
 		}
 	})
 }
+
+func TestStatefulSet_theFilesWinOnlyForWhatTheySet(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := newStatefulSet(t, 3, config.Memory)
+		written := func(cfg *config.Runtime) {
+			cfg.Cluster.Replicas, cfg.Origins = 1, config.Origins{"session.replicas": {Source: "values.hcl"}}
+		}
+		for _, start := range []func() *agenttest.Member{
+			func() *agenttest.Member { return s.Restart("m3", true, written) },
+			func() *agenttest.Member { return s.Restart("m3", true, written) }, // with the files of its last start
+			func() *agenttest.Member { s.size.Add(1); return s.Add(written) },
+		} {
+			if _, err := s.Member("m1").Cluster.Set(t.Context(), map[string]string{"session.replicas": "2", "ring.reap_after": "1h"}); err != nil {
+				t.Fatal(err)
+			}
+			m := start()
+			s.Await("it has applied its files", time.Minute, func() bool { return m.Cluster.Unapplied() == "" })
+			if got := m.Cluster.Config().Cluster; got.Replicas != 1 || got.ReapAfter != time.Hour {
+				t.Errorf("after the start of %s: %+v", m.Name, got)
+			}
+			s.WaitHealthy(time.Minute)
+		}
+	})
+}

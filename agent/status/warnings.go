@@ -27,6 +27,11 @@ type warnings map[string]struct {
 
 // update takes the counts since the agent's start, and returns the recent warnings, the latest first.
 func (all warnings) update(counts map[string]uint64, now time.Time) (out []catalog.MemberWarning) {
+	for text := range all {
+		if _, ok := counts[text]; !ok { // it counts from zero if it returns
+			delete(all, text)
+		}
+	}
 	for text, count := range counts {
 		w := all[text]
 		if w.count != count {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -24,4 +26,22 @@ func TestLogins_areBounded(t *testing.T) {
 	if got := c.Logins(); !maps.Equal(got, want) || news > maxKinds || len(c.logins) > maxKinds+1 {
 		t.Errorf("%d addresses are logged and %d remembered; the warnings are %v", news, len(c.logins), got)
 	}
+}
+
+func TestLogins_expire(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(hclog.NewNullLogger())
+		for i := range 2 * maxKinds {
+			c.AddLogin(fmt.Sprint("10.0.0.", i), NoPassword)
+		}
+		<-time.After(loginsExpire)
+		c.AddLogin("10.0.0.1", NoPassword)
+		<-time.After(time.Minute)
+		isNews := c.AddLogin("10.1.0.1", NoPassword)
+		want := map[string]uint64{"A Redis client at 10.0.0.1 " + string(NoPassword): 2, "A Redis client at 10.1.0.1 " + string(NoPassword): 1}
+		if got := c.Logins(); !isNews || !maps.Equal(got, want) {
+			t.Errorf("logged: %v; the warnings are %v", isNews, got)
+		}
+	})
 }

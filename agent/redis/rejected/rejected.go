@@ -78,12 +78,12 @@ type Counter struct {
 	mu     sync.Mutex // guards the following
 	counts map[Kind]uint64
 	jobs   map[Kind]uint64 // the accepted writes of job queues
-	logins map[login]uint64
+	logins map[login]attempts
 }
 
 // New returns a counter that logs the first rejection of each kind.
 func New(log hclog.Logger) *Counter {
-	return &Counter{log: log, counts: map[Kind]uint64{}, jobs: map[Kind]uint64{}, logins: map[login]uint64{}}
+	return &Counter{log: log, counts: map[Kind]uint64{}, jobs: map[Kind]uint64{}, logins: map[login]attempts{}}
 }
 
 // Add counts a command, which has its name and arguments as the client has sent them, or none if it

@@ -37,7 +37,7 @@ var mayImport = map[string]string{
 		datadir:   mesh/member ring store/session
 		config:    ../api auth/secret catalog/* datadir proxy/files proxy/login proxy/route proxy/upstream store/backend/sql telemetry/accesslog
 		status/verdict: mesh/member ring/*
-		httpapi:   ../api auth/* catalog/check config mesh/member protocol/http1 ring/* status/verdict store/session/* version
+		httpapi:   ../api auth/* catalog/check config mesh/member protocol/http1 ring/* status/verdict store/session/* telemetry version
 		lifecycle: mesh/*
 		sessions:  ../api catalog/load config datadir mesh/* ring store/* telemetry
 		cluster:   ../api auth/secret catalog config datadir mesh/* ring/* status/verdict store/replicate/engine telemetry version

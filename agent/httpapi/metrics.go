@@ -6,10 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/api/unit"
 )
 
@@ -54,21 +53,19 @@ func (n number) MarshalJSON() ([]byte, error) {
 }
 
 func (s *Server) agentMetrics(r *request) (any, error) {
+	switch format, _ := unit.Choose(r.query.Get("format"), "json", "prometheus"); format {
+	case "prometheus":
+		telemetry.MetricsHandler(s.o.Metrics, s.log).ServeHTTP(r.w, r.Request)
+		return nil, nil
+	case "", "json":
+	default:
+		return nil, badRequest("?format=%q: want json or prometheus", format)
+	}
 	families, err := s.o.Metrics.Gather()
 	if err != nil && len(families) == 0 {
 		return nil, err
 	} else if err != nil {
 		s.log.Error("cannot read some metrics", "error", err)
-	}
-	switch format, _ := unit.Choose(r.query.Get("format"), "json", "prometheus"); format {
-	case "prometheus":
-		// The handler gets no log, because it can fail only when the client has hung up.
-		gathered := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil })
-		promhttp.HandlerFor(gathered, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(r.w, r.Request)
-		return nil, nil
-	case "", "json":
-	default:
-		return nil, badRequest("?format=%q: want json or prometheus", format)
 	}
 	out := metrics{Timestamp: time.Now().UTC(), Gauges: []value{}, Counters: []value{}, Histograms: []histogram{}}
 	for _, family := range families {

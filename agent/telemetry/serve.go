@@ -19,9 +19,9 @@ import (
 // maxConnections are served at the same time; others wait, so that they use no descriptors.
 const maxConnections = 32
 
-// metricsHandler serves metrics in the format of Prometheus. It logs the metrics that cannot be read. It does not log
+// MetricsHandler serves metrics in the format of Prometheus. It logs the metrics that cannot be read. It does not log
 // a failure to send them, which means only that the client has hung up.
-func metricsHandler(metrics prometheus.Gatherer, log hclog.Logger) http.Handler {
+func MetricsHandler(metrics prometheus.Gatherer, log hclog.Logger) http.Handler {
 	gather := func() ([]*dto.MetricFamily, error) {
 		families, err := metrics.Gather()
 		if err != nil {
@@ -37,7 +37,7 @@ func metricsHandler(metrics prometheus.Gatherer, log hclog.Logger) http.Handler 
 func (m *Metrics) Serve(ctx context.Context, l net.Listener, health func(url.Values) []string, log hclog.Logger) error {
 	log = log.Named("telemetry")
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", metricsHandler(m, log))
+	mux.Handle("GET /metrics", MetricsHandler(m, log))
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("alive") {
 			return

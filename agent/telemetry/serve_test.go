@@ -97,13 +97,13 @@ func TestMetricsHandler_logsBrokenMetricsButNoDepartedClient(t *testing.T) {
 	var logged strings.Builder
 	log := hclog.New(&hclog.LoggerOptions{Output: &logged})
 	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil)
-	metricsHandler(New(), log).ServeHTTP(departed{httptest.NewRecorder()}, request)
+	MetricsHandler(New(), log).ServeHTTP(departed{httptest.NewRecorder()}, request)
 	if logged.Len() > 0 {
 		t.Errorf("a client that hangs up is logged: %s", &logged)
 	}
 	broken := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, errors.New("a collector has failed") })
 	response := httptest.NewRecorder()
-	metricsHandler(prometheus.Gatherers{New(), broken}, log).ServeHTTP(response, request)
+	MetricsHandler(prometheus.Gatherers{New(), broken}, log).ServeHTTP(response, request)
 	if !strings.Contains(logged.String(), "a collector has failed") || !strings.Contains(response.Body.String(), "go_goroutines") {
 		t.Errorf("with a broken collector, the log has %q and the response %q", &logged, response.Body)
 	}

@@ -30,6 +30,10 @@ class Templates(unittest.TestCase):
         for config, is_default in {
             'service "backend" { port = 80 }': True,
             '# durability = "memory"': True,
+            'session { fsync = "always" } # durability = "memory"': True,
+            '/* durability = "memory"\n*/ // durability = "memory"': True,
+            'service "durability" { check { http = "/?durability=1" } }': True,
+            'service "a" { check { http = "/*#" } }\nsession { durability = "memory" } /* */': False,
             'session { durability = "disk" }': False,
             "session { save_on_stop = false }": False,
             'session {\n backend = "sql"\n}': False,
@@ -37,6 +41,7 @@ class Templates(unittest.TestCase):
             with self.subTest(config):
                 self.assertEqual("everysec" in render("configmap", "--set-literal", f"config={config}"), is_default)
         self.assertNotIn("everysec", render("configmap", "--set", "env[0].name=RONDEL_SESSION_BACKEND,env[0].value=file"))
+        self.assertIn("everysec", render("configmap", "--set", "env[0].name=NOTE,env[0].value=durability"))
 
     def test_alerts(self):
         self.assertEqual((CHART / "alerts.yml").read_text(), (ROOT / "examples/monitoring/alerts.yml").read_text())

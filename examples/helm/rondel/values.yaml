@@ -91,7 +91,7 @@ securityContext: {}
 
 # These apply to the pod.
 volumes: []
-podLabels: {}
+podLabels: {} # those by which the chart selects its pods are ignored
 podAnnotations: {}
 podSecurityContext: {}
 priorityClassName: ""

@@ -43,6 +43,14 @@ class Templates(unittest.TestCase):
         self.assertNotIn("everysec", render("configmap", "--set", "env[0].name=RONDEL_SESSION_BACKEND,env[0].value=file"))
         self.assertIn("everysec", render("configmap", "--set", "env[0].name=NOTE,env[0].value=durability"))
 
+    def test_names_do_not_collide(self):
+        labels = render("statefulset", "--set-json", 'podLabels={"app.kubernetes.io/name":"other","team":"web"}')
+        self.assertIn("team: web", labels)
+        self.assertNotIn("name: other", labels)
+        for name in "rondel", "rondel-members":
+            with self.subTest(name), self.assertRaisesRegex(AssertionError, "already has a Service named"):
+                render("services", "--set", f"redis.enabled=true,redis.serviceName={name}")
+
     def test_alerts(self):
         self.assertEqual((CHART / "alerts.yml").read_text(), (ROOT / "examples/monitoring/alerts.yml").read_text())
         rules = render("prometheus", "--set", "prometheusRule.enabled=true").split("\nspec:\n")[1]

@@ -41,6 +41,9 @@ spec:
   ports:
     - { name: settings, port: 9100 }
 {{- if (.Values.redis).enabled }}
+{{- if has .Values.redis.serviceName (list (include "rondel.name" .) (print (include "rondel.name" .) "-members")) }}
+{{- fail (printf "redis.serviceName: the chart already has a Service named %s; choose another name, or another name for the release" .Values.redis.serviceName) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Service

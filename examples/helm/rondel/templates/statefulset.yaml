@@ -17,7 +17,7 @@ spec:
       labels:
         {{- include "rondel.selector" . | nindent 8 }}
         rondel/config: {{ include "rondel.checksum" . }}
-        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with omit (.Values.podLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "rondel/config" }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       serviceAccountName: {{ include "rondel.account" . | quote }}

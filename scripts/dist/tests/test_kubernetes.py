@@ -222,6 +222,36 @@ class Chart(KubernetesTest):
             self.await_size(3)
             eventually(check_keys)
 
+    def test_pods_that_cannot_start(self):
+        redis = "--set redis.enabled=true,redis.existingSecret=old"
+        run("kubectl create secret generic old --from-literal=password=hunter2hunter2hunter2")
+
+        def await_wrong_image(count):
+            eventually(lambda: self.assertEqual([c["image"].endswith(":typo") for c in self.containers()].count(True), count))
+
+        with self.step("Helm repairs an installation with a wrong image"):
+            self.helm(f"{redis} --set image.tag=typo,replicas=4")
+            await_wrong_image(4)
+            self.helm(f"{redis} --wait")
+            self.await_size(4)
+            eventually(lambda: self.assertEqual(self.redis("rondel-redis", "SET key 1"), "OK"))
+
+        with self.step("it repairs one such pod without stopping the others"):
+            uid = self.get("statefulset rondel")["metadata"]["uid"]
+            self.helm(f"{redis} --set image.tag=typo --no-hooks")
+            await_wrong_image(1)
+            self.helm(f"{redis} --wait")
+            self.await_size(4)
+            self.assertEqual(self.get("statefulset rondel")["metadata"]["uid"], uid)
+
+        with self.step("it repairs all of them, and keeps their keys"):
+            self.helm(f"{redis} --set image.tag=typo --no-hooks")
+            run("kubectl delete pods -l app.kubernetes.io/name=rondel")
+            await_wrong_image(4)
+            self.helm(f"{redis} --wait")
+            self.await_size(4)
+            eventually(lambda: self.assertEqual(self.redis("rondel-redis", "GET key"), "1"))
+
     def test_without_volumes(self):
         self.helm("--set redis.enabled=true,storage.enabled=false,rbac.nodes=false --wait")
         password = run("kubectl get secret rondel-redis -o go-template='{{.data.password | base64decode}}'")

@@ -143,7 +143,30 @@ class Guide(KubernetesTest):
             self.await_size(3)
             self.check_everybody()
 
+        self.section("Leave the Deployment unchanged")  # the next test follows it
         self.assertEqual((ROOT / "website/content/docs/kubernetes.md").read_text().count("\n```") // 2, len(self.shown))
+
+    def test_unchanged_deployment(self):
+        with self.step("the application runs with a Redis that has a password"):
+            run(self.section("The starting point")[0])
+            run("""kubectl create secret generic redis --from-literal=redis-password=hunter2hunter2hunter2
+                kubectl patch deployment/redis --type=json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--requirepass hunter2hunter2hunter2"}]'
+                kubectl delete service/redis
+                kubectl expose deployment/redis --name=redis-master --port=6379
+                kubectl rollout status deployment/redis
+                kubectl set env deployment/shop REDIS_URL=redis://:hunter2hunter2hunter2@redis-master:6379
+                kubectl rollout status deployment/shop""")
+            eventually(lambda: self.assertEqual(len(self.get("pods")["items"]), 3))
+            self.site = self.address("shop")
+            eventually(self.visit, "nobody")
+            self.log_in(10)
+
+        with self.step("the chart takes its name and password"):
+            values, move = self.section("Leave the Deployment unchanged")
+            Path("values.yaml").write_text(values)
+            run(move)
+            run("kubectl delete deployment/redis; kubectl wait --for=delete pod -l app=redis --timeout=60s")
+            self.check_everybody()
 
 
 class Chart(KubernetesTest):

@@ -203,10 +203,13 @@ func (m *redisMove) findAgent(ctx context.Context, client *api.Client) (*redisco
 		if err != nil {
 			return nil, err
 		}
+		// The password comes first, because the agent reports a client that is asked for one and sends none.
+		inURL := s.Password
+		s.Password = cmp.Or(inURL, agentPassword)
 		p, err := s.Identify(ctx)
-		if rediscopy.Code(err) == "NOAUTH" && agentPassword != "" {
+		if rediscopy.Code(err) == "WRONGPASS" && s.Password != inURL { // this agent may need none
 			s.Close()
-			s.Password = agentPassword
+			s.Password = inURL
 			p, err = s.Identify(ctx)
 		}
 		if err == nil && p.Member == self.Member.ID {

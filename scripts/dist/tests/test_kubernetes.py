@@ -98,7 +98,7 @@ class Guide(KubernetesTest):
             run(move)
             self.assertRegex(self.forwarded(forward, check), "^ada is logged in at shop-")
             self.check_everybody()
-            self.assertNotRegex(run("kubectl logs rondel-0"), r"\[ERROR\]|configuration warning")
+            self.assertNotRegex(run("kubectl logs rondel-0"), r"\[ERROR\]|configuration warning|sent no password")
 
         with self.step("all agents are killed"):
             self.log_in(10)

@@ -49,7 +49,8 @@ func (c *Cluster) followTable(ctx context.Context) error {
 				return fmt.Errorf("%w: the cluster still speaks protocol %d, and this agent %s. %s", gossip.ErrVersion, t.Protocol(), c.offered, gossip.UpgradeWays)
 			}
 			c.Gossip.UpdateMeta(func(m *member.Meta) { m.Cluster, m.Protocols = t.Cluster, c.protocols(t) })
-			if v.Self.Num != 0 && compared != cfg { // else the table may be an old one
+			// Before this agent is a member, the table may be an old one. In a StatefulSet, FollowFiles applies the files.
+			if v.Self.Num != 0 && compared != cfg && cfg.Kubernetes.StatefulSet == "" {
 				compared = cfg
 				for _, d := range c.Differences() {
 					c.log.Warn("configuration", "warning", d)

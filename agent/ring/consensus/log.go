@@ -24,6 +24,8 @@ func isRoutine(msg string) bool {
 	switch msg {
 	case "heartbeat timeout reached, starting election",
 		"no known peers, aborting election",
+		"not part of stable configuration, aborting election",
+		"rejecting pre-vote request since node is not in configuration",
 		"failed to get previous log",
 		"appendEntries rejected, sending older logs",
 		"failed to accept connection",

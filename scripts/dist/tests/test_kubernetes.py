@@ -129,6 +129,7 @@ class Guide(KubernetesTest):
             self.assertRegex(run(upgrade), r"session.on_partition +refuse")
             self.await_size(3)
             self.assertEqual({m["ID"] for m in self.members()}, ids)
+            self.assertNotIn("rondel operator set", run("kubectl logs rondel-2"))
 
         with self.step("the agents are the proxy too"):
             expose, service, upgrade = self.section("Use it as the proxy too")

@@ -131,6 +131,12 @@ class Guide(KubernetesTest):
             self.assertEqual({m["ID"] for m in self.members()}, ids)
             self.assertNotIn("rondel operator set", run("kubectl logs rondel-2"))
 
+        with self.step("the password changes"):
+            before = self.get("secret rondel-redis")["data"]["password"]
+            run(*self.section("Change the password"))
+            self.assertNotEqual(self.get("secret rondel-redis")["data"]["password"], before)
+            self.check_everybody()
+
         with self.step("the agents are the proxy too"):
             expose, service, upgrade = self.section("Use it as the proxy too")
             Path("values.yaml").write_text(values + service)
@@ -143,6 +149,10 @@ class Guide(KubernetesTest):
             run("kubectl delete pods -l app.kubernetes.io/name=rondel; kubectl scale deployment/shop --replicas=2")
             self.await_size(3)
             self.check_everybody()
+
+        with self.step("nothing is left"):
+            run(*self.section("Uninstall"))
+            self.assertNotIn("rondel", run("kubectl get statefulsets,services,secrets,pvc -o name"))
 
         self.section("Leave the Deployment unchanged")  # the next test follows it
         self.assertEqual((ROOT / "website/content/docs/kubernetes.md").read_text().count("\n```") // 2, len(self.shown))

@@ -94,7 +94,7 @@ func TestRestart_survivorServesAndMerges(t *testing.T) {
 					c.Crash(last)
 				}
 				m := awaitServing(c, c.Restart(last, true))
-				if why := m.Cluster.Awaited(); !strings.HasSuffix(why, "serves sessions alone: start "+strings.Join(others, ", ")) {
+				if why := m.Cluster.Awaited(); !strings.HasSuffix(why, "serves sessions alone: start "+strings.Join(others, " and ")) {
 					t.Errorf("the survivor says %q", why)
 				}
 				if strings.Contains(how, "kill memory") {
@@ -178,7 +178,7 @@ func TestRestart_allAtOnce(t *testing.T) {
 				stopAtOnce(t, c, c.Names()...)
 				m := c.Restart("m2", true)
 				time.Sleep(5 * time.Second)
-				if why := m.Cluster.NoSessions(); strings.HasSuffix(why, "without a leader: start m1, m3") != (mode == config.Refuse) {
+				if why := m.Cluster.NoSessions(); strings.HasSuffix(why, "without a leader: start m1 and m3") != (mode == config.Refuse) {
 					t.Errorf("alone it says %q", why)
 				}
 				all.check(t, m, mode == config.Refuse)

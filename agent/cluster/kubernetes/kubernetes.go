@@ -98,7 +98,7 @@ func (a API) get(ctx context.Context, path string) (object, error) {
 	if err != nil {
 		return object{}, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }() // it was only read
 	return decode(response.StatusCode, response.Body)
 }
 

@@ -19,7 +19,7 @@ func serve(t *testing.T, objects map[string]string) API {
 			w.WriteHeader(http.StatusForbidden)
 			text = `{"message": "it is forbidden"}`
 		}
-		fmt.Fprint(w, text)
+		_, _ = fmt.Fprint(w, text)
 	}))
 	t.Cleanup(server.Close)
 	a := API{Address: server.Listener.Addr().String(), Account: t.TempDir()}

@@ -1,4 +1,4 @@
-// Package wal keeps on disk what a member holds (session.durability = "disk"):
+// Package wal keeps on disk what a member holds (session.durability = "disk" or "async"):
 // a write-ahead log of what agent/store/replicate logs, in a directory of its own.
 //
 // It promises that synced records survive the end of the process (with fsync = "always"
@@ -6,6 +6,9 @@
 // and offset, and that a store id names only a log with all records of its member. If the
 // disk fails, hangs or is full, sessions continue in memory. A new log begins as soon as
 // possible.
+//
+// An async log promises less: nothing waits for it, and it has all records only if it was
+// closed. One that fails is deleted, so that no crash brings back a state from long before.
 //
 // There are no snapshots. Instead all records are logged again from time to time, slot by
 // slot, and the log before them is deleted.

@@ -2,7 +2,10 @@ package wal
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft-wal/fs"
@@ -14,7 +17,7 @@ import (
 // could not be created, since the library does not return that.
 type files struct {
 	types.VFS
-	lazy bool // syncs of the log do nothing until sync
+	lazy atomic.Bool // syncs of the log do nothing until sync
 
 	mu    sync.Mutex // guards the following
 	dirty map[types.WritableFile]bool
@@ -27,7 +30,9 @@ func newFiles(under types.VFS, lazy bool) *files {
 	if under == nil {
 		under = fs.New()
 	}
-	return &files{VFS: under, lazy: lazy, dirty: map[types.WritableFile]bool{}}
+	f := &files{VFS: under, dirty: map[types.WritableFile]bool{}}
+	f.lazy.Store(lazy)
+	return f
 }
 
 // sync syncs the files whose syncs were delayed.
@@ -89,6 +94,7 @@ func (f *files) Create(dir, name string, size uint64) (types.WritableFile, error
 	if err != nil {
 		return nil, err
 	}
+	_ = os.Chmod(filepath.Join(dir, name), 0o600) // some file systems have no modes
 	return &writable{WritableFile: w, files: f, name: name}, nil
 }
 
@@ -136,7 +142,7 @@ func (w *writable) ReadAt(b []byte, off int64) (int, error) {
 
 // Sync implements types.WritableFile.
 func (w *writable) Sync() error {
-	if !w.files.lazy {
+	if !w.files.lazy.Load() {
 		return w.WritableFile.Sync()
 	}
 	w.files.mu.Lock()

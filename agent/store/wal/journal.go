@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/metadb"
 
 	"github.com/rondel-project/rondel/agent/internal/entrylog"
 )
@@ -26,10 +27,11 @@ type journal struct {
 	dir   string
 	files *files
 	wal   *entrylog.Log
-	next  uint64 // index of the next entry
-	size  int64  // bytes of the entries
-	since int64  // bytes written since the last dump began
-	live  int64  // bytes of the log after the last dump; 0: not known
+	next  uint64    // index of the next entry
+	size  int64     // bytes of the entries
+	since int64     // bytes written since the last dump began
+	live  int64     // bytes of the log after the last dump; 0: not known
+	began time.Time // the date of the first entry
 }
 
 // Damage is a place where a log differs from what was written to it.
@@ -59,23 +61,30 @@ func openJournal(dir string, o Options, log hclog.Logger) (*journal, error) {
 	if err != nil {
 		return nil, err
 	}
+	_ = os.Chmod(filepath.Join(dir, metadb.FileName), 0o600) // as in files.Create
 	return j, nil
 }
 
-// continued is the type of an entry whose records continue in the next one.
-const continued raft.LogType = 1
+// The types of entries, besides the usual one.
+const (
+	continued raft.LogType = 1 // its records continue in the next one
+	filler    raft.LogType = 2 // it has no records; only in async logs
+)
 
 // load reads the whole log and passes its records to f in order. It stops at the first
 // damaged entry, and returns its place as *Damage.
 func (j *journal) load(f func(records []byte, at time.Time) error) error {
 	var begun []byte // the beginning of records that continue in the next entry
 	err := j.wal.ReadAll(func(e *raft.Log) error {
+		if j.began.IsZero() {
+			j.began = e.AppendedAt
+		}
 		records := e.Data
 		if e.Type == continued || begun != nil {
 			begun = append(begun, records...)
 			records = begun
 		}
-		if e.Type != continued {
+		if e.Type != continued && e.Type != filler {
 			begun = nil
 			if err := f(records, e.AppendedAt); err != nil {
 				return err
@@ -134,9 +143,24 @@ func (j *journal) write(chunks [][]byte, now time.Time) error {
 	if err := j.wal.StoreLogs(entries); err != nil {
 		return fmt.Errorf("write the log of sessions: %w", j.files.explain(err))
 	}
+	if j.began.IsZero() {
+		j.began = now
+	}
 	j.next += uint64(len(entries))
 	j.size += bytes
 	j.since += bytes
+	return nil
+}
+
+// pad fills the present file, so that a cut can delete it: the library deletes only whole files.
+func (j *journal) pad(now time.Time) error {
+	zeros := make([]byte, chunkBytes)
+	for range segmentSize / chunkBytes {
+		if err := j.wal.StoreLog(&raft.Log{Index: j.next, Type: filler, AppendedAt: now, Data: zeros}); err != nil {
+			return fmt.Errorf("write the log of sessions: %w", j.files.explain(err))
+		}
+		j.next++
+	}
 	return nil
 }
 

@@ -34,6 +34,7 @@ type keeper struct {
 	id     ID
 	doubt  bool
 	ids    int
+	asyncs int
 	dumps  int
 }
 
@@ -57,6 +58,13 @@ func (k *keeper) SetStore(id ID, doubt bool) {
 	defer k.mu.Unlock()
 	k.id, k.doubt = id, doubt
 	k.ids++
+}
+
+func (k *keeper) SetAsync() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.id, k.doubt = ID{}, false
+	k.asyncs++
 }
 
 func (k *keeper) doubted() bool {

@@ -67,8 +67,8 @@ func (s *Store) readLabel() (label, ID, error) {
 	return parseLabel(b)
 }
 
-func (s *Store) writeLabel(id ID, clean bool) error {
-	b, err := json.Marshal(label{hex.EncodeToString(id[:]), s.o.Sync, s.o.Kernel, clean})
+func (s *Store) writeLabel(sync Policy, clean bool) error {
+	b, err := json.Marshal(label{hex.EncodeToString(s.id[:]), sync, s.o.Kernel, clean})
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 type Report struct {
 	ID      ID // zero: records may be missing
 	Entries int
+	IsAsync bool    // the log continues as an async one, and has no id
+	IsClean bool    // it was closed, so it has all records
 	Damage  *Damage // where the log is damaged; nothing after that was loaded
 	Kept    string  // where the damaged log goes once a new one is complete; "": it stays
 	Why     string  // why records may be missing although nothing is damaged; "" also for a new store
@@ -40,6 +42,8 @@ func (s *Store) Load(f func(records []byte, written, newest time.Time) error) (R
 	if name == "" {
 		return r, nil
 	}
+	l, id, labelErr := s.readLabel()
+	s.SetAsync(l.Sync == async)
 	j, err := openJournal(s.path(name), s.o, s.log)
 	if err == nil {
 		newest := j.newest(s.o.Now)
@@ -61,16 +65,21 @@ func (s *Store) Load(f func(records []byte, written, newest time.Time) error) (R
 		if !errors.As(err, &r.Damage) {
 			r.Damage = &Damage{s.path(name), 0, err}
 		}
-		s.damaged, r.Kept = name, s.path(damagedName)
+		if l.Sync != async { // a power cut may tear the end of an async log, and its deleted sessions must not stay
+			s.damaged, r.Kept = name, s.path(damagedName)
+		}
 		return r, nil
 	}
 	s.wal = j
-	l, id, err := s.readLabel()
+	s.setPolicy(l.Sync == async)
 	switch {
-	case errors.Is(err, os.ErrNotExist):
+	case errors.Is(labelErr, os.ErrNotExist):
 		r.Why = "the disk failed or was full when it was last written"
-	case err != nil:
-		r.Damage = &Damage{s.path(labelFile), 0, err}
+	case labelErr != nil:
+		r.Damage = &Damage{s.path(labelFile), 0, labelErr}
+	case l.Sync == async:
+		r.IsAsync, r.IsClean, s.id = true, l.Clean, id
+		s.accept(true)
 	case !l.holds(s.o.Kernel):
 		r.Why = fmt.Sprintf("the machine was restarted, and fsync was %q", l.Sync)
 	default:
@@ -140,7 +149,7 @@ func (s *Store) write(ctx context.Context, k Keeper) error {
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
 	if s.id != (ID{}) {
-		err := s.writeLabel(s.id, false)
+		err := s.writeLabel(s.policy(), false)
 		if err == nil {
 			err = s.reportComplete(k)
 		}
@@ -157,9 +166,12 @@ func (s *Store) write(ctx context.Context, k Keeper) error {
 			s.discard(ctx, k, again.C)
 			return nil
 		}
-		if s.dump.on {
+		if s.followAsync(k); s.dump.on {
 			select {
 			case <-ctx.Done():
+				for s.dump.rebuild && s.isAsync.Load() { // the stop has left the sessions to this log
+					s.step(k)
+				}
 				return s.end(k)
 			case <-second.C: // a dump may take long
 				s.everySecond(k)
@@ -172,6 +184,7 @@ func (s *Store) write(ctx context.Context, k Keeper) error {
 		case <-ctx.Done():
 			return s.end(k)
 		case <-s.wake:
+			s.collect(ctx)
 			s.commit(k)
 			s.clean(k)
 		case <-again.C:
@@ -180,6 +193,7 @@ func (s *Store) write(ctx context.Context, k Keeper) error {
 			}
 		case <-second.C:
 			s.everySecond(k)
+			s.dropOldRecords(k)
 		}
 	}
 }
@@ -205,9 +219,9 @@ func (s *Store) discard(ctx context.Context, k Keeper, again <-chan time.Time) {
 	}
 }
 
-// everySecond syncs the log with the policy EverySec.
+// everySecond syncs the log if its policy says so.
 func (s *Store) everySecond(k Keeper) {
-	if s.o.Sync != EverySec {
+	if p := s.policy(); p != EverySec && p != async {
 		return
 	}
 	s.commit(k) // during a dump, changes may be waiting
@@ -262,7 +276,7 @@ func (s *Store) clean(k Keeper) {
 	if s.wal == nil {
 		return
 	}
-	s.wal.since = 0
+	s.wal.since, s.wal.began = 0, s.o.Now()
 	s.dump = dump{on: true, from: s.wal.next}
 }
 
@@ -282,6 +296,7 @@ func (s *Store) rebuild(k Keeper) {
 		}
 	}
 	s.wal = j
+	s.setPolicy(s.wantsAsync.Load())
 	s.accept(true)
 	s.dump = dump{on: true, rebuild: true, from: j.next}
 }
@@ -336,7 +351,11 @@ func (s *Store) reportComplete(k Keeper) error {
 		return err
 	}
 	s.logged = false
-	k.SetStore(s.id, false)
+	if s.isAsync.Load() {
+		k.SetAsync()
+	} else {
+		k.SetStore(s.id, false)
+	}
 	return s.set(func(st *State) { *st = State{Whole: true, ID: s.id, Bytes: s.wal.size, Since: st.Since} })
 }
 
@@ -353,7 +372,7 @@ func (s *Store) begin() error {
 		s.log.Warn("cannot keep a corrupt log of sessions", "error", err)
 	}
 	s.id = newID()
-	if err := s.writeLabel(s.id, false); err != nil {
+	if err := s.writeLabel(s.policy(), false); err != nil {
 		return fmt.Errorf("write the store's id: %w", err)
 	}
 	if err := s.tidy(name); err != nil {
@@ -378,7 +397,11 @@ func (s *Store) fail(k Keeper, cause error) {
 	}
 	s.removeUnfinished()
 	s.id = ID{}
-	doubt := s.dropLabel()
+	isAsync, drop := s.isAsync.Load(), s.dropLabel
+	if isAsync {
+		drop = s.empty
+	}
+	doubt := drop()
 	if doubt != nil {
 		s.log.Error("the incomplete sessions on disk cannot be marked as such", "error", doubt, "retry", s.o.Retry)
 	}
@@ -387,7 +410,7 @@ func (s *Store) fail(k Keeper, cause error) {
 	s.mu.Unlock()
 	s.reporting.Lock()
 	defer s.reporting.Unlock()
-	k.SetStore(ID{}, doubt != nil)
+	k.SetStore(ID{}, doubt != nil && !isAsync)
 }
 
 // removeUnfinished frees the space of logs that never became the current one.
@@ -411,7 +434,7 @@ func (s *Store) end(k Keeper) error {
 	s.accept(false)
 	err := s.call(s.wal.sync)
 	if err == nil && s.id != (ID{}) && !s.dump.rebuild {
-		err = s.writeLabel(s.id, true)
+		err = s.writeLabel(s.policy(), true)
 	}
 	return errors.Join(err, s.wal.close())
 }

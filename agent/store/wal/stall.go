@@ -58,7 +58,7 @@ func (s *Store) abandon(cause error) {
 	if s.state.Whole {
 		since = time.Now()
 	}
-	s.state = State{Reason: cause.Error(), Since: since}
+	s.state = State{Reason: cause.Error(), HasFailed: !errors.Is(cause, errUnused), Since: since}
 	watch.Notify(s.abandoned)
 	watch.Notify(s.wake)
 }
@@ -84,7 +84,7 @@ func (s *Store) reportFailure(k Keeper) {
 		s.logged = true
 		s.log.Error("sessions are kept in memory only", "error", cause, "retry", s.o.Retry)
 	}
-	k.SetStore(ID{}, true)
+	k.SetStore(ID{}, !s.isAsync.Load())
 }
 
 // call makes a call to the disk for which changes wait. If the log was abandoned during the

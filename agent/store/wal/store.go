@@ -26,6 +26,7 @@ const (
 	Always   Policy = "always"   // before a write is acknowledged
 	EverySec Policy = "everysec" // once a second: a loss of power may cost the last second
 	No       Policy = "no"       // when the operating system does it
+	async    Policy = "async"    // see SetAsync
 )
 
 // ID identifies the contents of a store; zero means that records may be missing.
@@ -39,6 +40,8 @@ type Keeper interface {
 	// none, so that no write waits for the disk. With doubt, an earlier id may still be
 	// found after a restart.
 	SetStore(id ID, doubt bool)
+	// SetAsync is called in place of SetStore when an async log has all records.
+	SetAsync()
 	// BeginDump and Dump log all records again, slot by slot. Dump reports whether it has to be
 	// called for the same slot again.
 	BeginDump()
@@ -83,11 +86,12 @@ const (
 
 // State is the state of a store.
 type State struct {
-	Whole  bool   // the log has all records of the member
-	ID     ID     // the id of the log; zero if it is not whole
-	Reason string // why it is not whole
-	Bytes  int64  // of the log
-	Since  time.Time
+	Whole     bool   // the log has all records of the member
+	ID        ID     // the id of the log; zero if it is not whole
+	Reason    string // why it is not whole
+	HasFailed bool   // the reason is a failure, and not a first log that is still being written
+	Bytes     int64  // of the log
+	Since     time.Time
 }
 
 // Store is a log on disk. Open opens it, Load reads it, Run writes it.
@@ -110,7 +114,11 @@ type Store struct {
 	mark    atomic.Bool // see MarkNewer
 	rewrite atomic.Bool // see Rewrite
 
+	wantsAsync atomic.Bool // see SetAsync
+	isAsync    atomic.Bool // the writer has followed that
+
 	wake      chan struct{} // there is something to write, or the log was abandoned
+	much      chan struct{} // a whole chunk waits
 	abandoned chan struct{}
 
 	reporting sync.Mutex // held during calls of the keeper; taken before mu; guards the following
@@ -159,7 +167,7 @@ func Open(o Options) (*Store, error) {
 		return nil, fmt.Errorf("directory of sessions: %w", err)
 	}
 	s := &Store{
-		o: o, log: o.Log.Named("store"), wake: make(chan struct{}, 1), abandoned: make(chan struct{}, 1),
+		o: o, log: o.Log.Named("store"), wake: make(chan struct{}, 1), much: make(chan struct{}, 1), abandoned: make(chan struct{}, 1),
 		state: State{Reason: errUnused.Error(), Since: time.Now()},
 	}
 	if err := s.checkOwner(); err != nil {
@@ -168,7 +176,7 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// errUnused is the reason in the state if durability is not "disk".
+// errUnused is the reason in the state if durability is "memory".
 var errUnused = errors.New("sessions are not to be kept on disk")
 
 // Use says whether sessions are kept on disk. A store that has found sessions is in use
@@ -254,7 +262,9 @@ func (s *Store) Append(upto uint64, records []byte) {
 	} else {
 		s.chunks = append(s.chunks, append(make([]byte, 0, max(len(records), 4<<10)), records...))
 	}
-	s.pending += len(records)
+	if s.pending += len(records); s.pending >= chunkBytes {
+		watch.Notify(s.much)
+	}
 	watch.Notify(s.wake)
 }
 

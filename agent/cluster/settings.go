@@ -22,7 +22,7 @@ import (
 // one a write needs no second copy.
 func tableSettings(c config.Cluster, single bool) ring.Settings {
 	s := ring.Settings{
-		Replicas: uint8(c.Replicas), Refuse: c.OnPartition == config.Refuse, Disk: c.Durability == config.Disk,
+		Replicas: uint8(c.Replicas), Refuse: c.OnPartition == config.Refuse, Disk: c.Durability == config.Disk, Async: c.Durability == config.Async,
 		AlwaysLoad: c.AlwaysLoad, MinCopies: 2, ReapAfter: c.ReapAfter, StallTimeout: c.StallTimeout, Unsharded: ring.Databases(c.Unsharded),
 	}
 	s.SetExpiryMargin(c.ExpiryMargin)
@@ -44,7 +44,21 @@ func configSettings(s ring.Settings) config.Cluster {
 	if s.Disk {
 		c.Durability = config.Disk
 	}
+	if s.Async {
+		c.Durability = config.Async
+	}
 	return c
+}
+
+// ownSettings returns the settings in this agent's files. The default of durability depends on the agent and on
+// the release that has created the cluster, so it is no reason to change either.
+func (c *Cluster) ownSettings(t *ring.Table) config.Cluster {
+	cfg := c.config.Get()
+	own := cfg.Cluster
+	if _, isSet := cfg.Origins["session.durability"]; !isSet && !t.Settings.Disk {
+		own.Durability = configSettings(t.Settings).Durability
+	}
+	return own
 }
 
 // differing returns the values of files that differ from the cluster's, by option.
@@ -75,7 +89,7 @@ func (c *Cluster) differences(counts func(option string) bool) (list []string) {
 		return nil
 	}
 	cluster := configSettings(t.Settings)
-	own, now := differing(c.config.Get().Cluster, cluster), cluster.Values()
+	own, now := differing(c.ownSettings(t), cluster), cluster.Values()
 	for _, o := range slices.Sorted(maps.Keys(own)) {
 		if !counts(o) {
 			continue
@@ -121,7 +135,7 @@ type memberSettings struct {
 
 func (c *Cluster) memberSettings() memberSettings {
 	t := c.Sessions.View().Table
-	m := memberSettings{Files: c.config.Get().Cluster, Cluster: configSettings(t.Settings), Waits: c.Sessions.DiskProblem(), Epoch: t.Epoch}
+	m := memberSettings{Files: c.ownSettings(t), Cluster: configSettings(t.Settings), Waits: c.Sessions.DiskProblem(), Epoch: t.Epoch}
 	if t.Settings.Disk && t.ByID(c.Self) != nil && !c.Sessions.HasDisk() {
 		m.Waits = "there is no data_dir to keep sessions in"
 	}
@@ -170,8 +184,8 @@ func (c *Cluster) nextSettings(ctx context.Context, t *ring.Table, next config.C
 	if err := c.mayReshard(ctx, t, next.Unsharded^config.Databases(t.Settings.Unsharded)); err != nil {
 		return ring.Settings{}, err
 	}
-	if next.Durability == config.Disk && !c.Sessions.HasDisk() {
-		return ring.Settings{}, fault.New(fault.ErrConflict, errors.New("session.durability = \"disk\" needs a data_dir, and this agent keeps everything in memory"))
+	if !c.Sessions.HasDisk() && (next.Durability == config.Disk || next.Durability == config.Async && !t.Settings.Async) {
+		return ring.Settings{}, fault.New(fault.ErrConflict, fmt.Errorf("session.durability = %q needs a data_dir, and this agent keeps everything in memory", next.Durability))
 	}
 	now := configSettings(t.Settings)
 	switch stored := t.Settings.HasBackend(); {

@@ -36,3 +36,19 @@ func TestLoad_durability(t *testing.T) {
 		}
 	}
 }
+
+func TestLoad_defaultDurability(t *testing.T) {
+	t.Parallel()
+	const cluster = "data_dir = \"/var/lib/rondel\"\nbootstrap_expect = 3\ninsecure = true\n"
+	for text, want := range map[string]Durability{
+		cluster:      Async,
+		"dev = true": Memory,
+		cluster + "session { save_on_stop = false }":                             Memory,
+		cluster + "session {\n save_on_stop = false\n durability = \"async\"\n}": Async,
+	} {
+		l, err := Load(Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Host: testHost()})
+		if err != nil || l.Runtime.Cluster.Durability != want {
+			t.Errorf("%s: %v, want %s", text, err, want)
+		}
+	}
+}

@@ -144,7 +144,10 @@ func (l *loader) check() {
 	r.Redis.check(l, r.API, r.Join.Insecure)
 	r.Telemetry.check(l)
 	r.Kubernetes.check(l)
-	if r.Cluster.Durability == Disk && r.Dev {
+	if !l.isSet("session.durability") && (r.Dev || !r.Session.SaveOnStop) {
+		r.Cluster.Durability = Memory
+	}
+	if r.Cluster.Durability != Memory && r.Dev {
 		l.fail("session.durability", r.Cluster.Durability, "needs a data_dir: start without -dev")
 	}
 	if r.Cluster.StallTimeout == 0 {

@@ -189,9 +189,10 @@ const (
 // Durability says where copies of a session are kept.
 type Durability string
 
-// Memory loses sessions when all members stop at once; Disk does not.
+// When all members crash, Memory loses all sessions, Async the last second, and Disk what session.fsync allows.
 const (
 	Memory Durability = "memory"
+	Async  Durability = "async"
 	Disk   Durability = "disk"
 )
 
@@ -201,7 +202,7 @@ const (
 type Cluster struct {
 	Replicas     int           `opt:"session.replicas,cluster" default:"2" rule:"0..2"`
 	OnPartition  Partition     `opt:"session.on_partition,cluster" default:"serve" rule:"serve|refuse"`
-	Durability   Durability    `opt:"session.durability,cluster" default:"memory" rule:"memory|disk"`
+	Durability   Durability    `opt:"session.durability,cluster" default:"async" rule:"memory|async|disk"`
 	ExpiryMargin time.Duration `opt:"session.expiry_margin,cluster" default:"5m" rule:"0s..24h"`
 	ReapAfter    time.Duration `opt:"ring.reap_after,cluster" default:"10m" rule:"10s..8760h"`
 	StallTimeout time.Duration `opt:"ring.stall_timeout,cluster" rule:"1s..1h|0s"` // default: see defaultStall

@@ -95,6 +95,8 @@ func TestReboot_logsNobodyOut(t *testing.T) {
 		"three in turn":          {3, "memory", 2500 * time.Millisecond, 2 * time.Second, []int{0, 1, 2}},
 		"three in turn, on disk": {3, "disk", 6 * time.Second, 8 * time.Second, []int{1, 0, 2}},
 		"the last after 56 s":    {3, "memory", 6 * time.Second, 28 * time.Second, []int{1, 0, 2}},
+		"three in turn, async":   {3, "async", 6 * time.Second, 28 * time.Second, []int{1, 0, 2}},
+		"five in turn, async":    {5, "async", time.Second, 7 * time.Second, []int{4, 0, 2, 1, 3}},
 		"two in turn":            {2, "memory", 5 * time.Second, 10 * time.Second, []int{0, 1}},
 		"five together":          {5, "memory", 0, 3 * time.Second, []int{0, 1, 2, 3, 4}},
 		"five in turn":           {5, "memory", time.Second, 7 * time.Second, []int{4, 0, 2, 1, 3}},

@@ -14,7 +14,7 @@ import (
 // fixedSettings returns the settings of Redis that follow from the agent's configuration.
 func (s *Server) fixedSettings() map[string]string {
 	f, appendOnly := s.o.Sessions.Figures(), "no"
-	if s.o.Sessions.View().Table.Settings.Disk {
+	if s.o.Sessions.View().Table.Settings.HasLogs() {
 		appendOnly = "yes"
 	}
 	return map[string]string{

@@ -166,7 +166,7 @@ func (i *info) persistence() {
 	i.add("loading", 0) // clients wait while it is not
 	i.add("async_loading", 0)
 	i.add("rdb_bgsave_in_progress", 0)
-	i.flag("aof_enabled", i.s.o.Sessions.View().Table.Settings.Disk) // as CONFIG GET appendonly
+	i.flag("aof_enabled", i.s.o.Sessions.View().Table.Settings.HasLogs()) // as CONFIG GET appendonly
 }
 
 func (i *info) stats() {

@@ -204,7 +204,7 @@ func (r reader) keys() (keys []Key) {
 }
 
 func appendSettings(b []byte, s *Settings) []byte {
-	b = append(b, s.Replicas, s.MinCopies, codec.Flags(s.Refuse, s.Disk, s.AlwaysLoad, s.HasBackend(), s.Unsharded != 0, s.Margin != 0))
+	b = append(b, s.Replicas, s.MinCopies, codec.Flags(s.Refuse, s.Disk, s.AlwaysLoad, s.HasBackend(), s.Unsharded != 0, s.Margin != 0, s.Async))
 	if s.HasBackend() {
 		b = append(b, s.Backend[:]...)
 	}
@@ -220,8 +220,8 @@ func appendSettings(b []byte, s *Settings) []byte {
 
 func (r reader) settings() Settings {
 	s := Settings{Replicas: r.Byte(), MinCopies: r.Byte()}
-	f := r.Flags(6)
-	s.Refuse, s.Disk, s.AlwaysLoad = f&1 != 0, f&2 != 0, f&4 != 0
+	f := r.Flags(7)
+	s.Refuse, s.Disk, s.AlwaysLoad, s.Async = f&1 != 0, f&2 != 0, f&4 != 0, f&64 != 0
 	if f&8 != 0 {
 		copy(s.Backend[:], r.Fixed(len(s.Backend)))
 	}
@@ -241,7 +241,7 @@ func appendMembers(b []byte, members []Member, order []member.Number) []byte {
 		m := &members[i]
 		b = binary.AppendUvarint(b, uint64(m.Num))
 		b = append(b, m.Boot[:]...)
-		b = append(b, byte(m.State), codec.Flags(m.Witness, m.Drain, m.Discards > 0, m.Store != (Store{}), m.Placed, m.Away > 0, m.Zone != ""))
+		b = append(b, byte(m.State), codec.Flags(m.Witness, m.Drain, m.Discards > 0, m.Store != (Store{}), m.Placed, m.Away > 0, m.Zone != "", m.OldDisk))
 		b = binary.AppendUvarint(b, uint64(m.Weight))
 		b = binary.AppendUvarint(b, uint64(m.Changed))
 		b = appendID(b, m.ID)
@@ -266,8 +266,8 @@ func appendMembers(b []byte, members []Member, order []member.Number) []byte {
 func (r reader) members() (members []Member, order []member.Number) {
 	for range r.Count(24) {
 		m := Member{Num: r.num(), Boot: r.Array16(), State: State(r.Byte())}
-		f := r.Flags(7)
-		m.Witness, m.Drain, m.Placed = f&1 != 0, f&2 != 0, f&16 != 0
+		f := r.Flags(8)
+		m.Witness, m.Drain, m.Placed, m.OldDisk = f&1 != 0, f&2 != 0, f&16 != 0, f&128 != 0
 		m.Weight = uint16(r.UpTo(math.MaxUint16))
 		m.Changed = r.epoch()
 		m.ID, m.Name, m.Addr = r.id(), r.text(), r.text()
@@ -325,7 +325,10 @@ func appendSlots(b []byte, slots []SlotChange) []byte {
 	for i := range slots {
 		s := &slots[i].State
 		b = binary.AppendUvarint(b, uint64(slots[i].Slot))
-		b = append(b, codec.Flags(s.Swap, s.Lost))
+		b = append(b, codec.Flags(s.Swap, s.Lost, s.Reset != 0))
+		if s.Reset != 0 {
+			b = binary.AppendUvarint(b, s.Reset)
+		}
 		b = binary.AppendUvarint(b, uint64(s.Home))
 		b = binary.AppendUvarint(b, uint64(s.Owner))
 		b = binary.AppendUvarint(b, s.Epoch)
@@ -347,8 +350,13 @@ func (r reader) slots() (slots []SlotChange) {
 	for range n {
 		c := SlotChange{Slot: r.slot()}
 		s := &c.State
-		f := r.Flags(2)
+		f := r.Flags(3)
 		s.Swap, s.Lost = f&1 != 0, f&2 != 0
+		if f&4 != 0 {
+			if s.Reset = r.Uvarint(); s.Reset == 0 {
+				r.Failf("no reset, and marked")
+			}
+		}
 		s.Home, s.Owner = r.num(), r.num()
 		s.Epoch, s.PrevEpoch, s.Changed = r.Uvarint(), r.Uvarint(), r.epoch()
 		s.InSync, s.Learners = r.refs(all), r.refs(all)

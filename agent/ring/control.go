@@ -26,6 +26,17 @@ type Renew struct {
 	Hinted bool
 	// Forgotten is the latest deletion whose tombstone has gone before it was settled. It is absent if Stamp is zero.
 	Forgotten uint64
+
+	// The rest needs Protocol7.
+
+	// Settled is the highest Grant.Settled that the sender knows, also from its log.
+	Settled uint64
+	// Loaded is the last checkpoint in the log that this process has loaded: a stamp until which that has its changes.
+	Loaded uint64
+	// Former has the slots of which it has a copy that no longer counts as in sync (S11). Awaits says that it
+	// still waits for members that may have saved later copies (S10).
+	Former SlotSet
+	Awaits bool
 }
 
 // SlotLoad is what an owner reports about one slot.

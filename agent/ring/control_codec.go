@@ -82,7 +82,7 @@ func DecodeMessage(b []byte) (Message, error) {
 var decoders = map[Kind]func(reader) Message{
 	KindRenew: func(r reader) Message {
 		m := &Renew{From: r.incarnation(), ID: r.id(), Sent: int64(r.Uvarint()), Epoch: r.epoch()}
-		has := r.Flags(4)
+		has := r.Flags(7)
 		if m.Hinted = has&8 != 0; has&4 != 0 {
 			if m.Stamp, m.Forgotten = r.Uvarint(), r.Uvarint(); m.Stamp == 0 {
 				r.Failf("no stamp, and marked")
@@ -96,6 +96,16 @@ var decoders = map[Kind]func(reader) Message{
 		if has&2 != 0 {
 			if copy(m.Lacks[:], r.Fixed(len(m.Lacks))); m.Lacks == (SlotSet{}) {
 				r.Failf("no lacking slots, and marked")
+			}
+		}
+		if has&16 != 0 {
+			if m.Settled, m.Loaded = r.Uvarint(), r.Uvarint(); m.Settled == 0 && m.Loaded == 0 {
+				r.Failf("nothing settled or loaded, and marked")
+			}
+		}
+		if m.Awaits = has&64 != 0; has&32 != 0 {
+			if copy(m.Former[:], r.Fixed(len(m.Former))); m.Former == (SlotSet{}) {
+				r.Failf("no former copies, and marked")
 			}
 		}
 		n := r.Count(3)
@@ -159,7 +169,8 @@ func (m *Renew) append(b []byte) []byte {
 	b = appendID(b, m.ID)
 	b = binary.AppendUvarint(b, uint64(m.Sent))
 	b = binary.AppendUvarint(b, uint64(m.Epoch))
-	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}), m.Stamp != 0, m.Hinted)); m.Stamp != 0 {
+	hasPast, hasFormer := m.Settled != 0 || m.Loaded != 0, m.Former != (SlotSet{})
+	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}), m.Stamp != 0, m.Hinted, hasPast, hasFormer, m.Awaits)); m.Stamp != 0 {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Stamp), m.Forgotten)
 	}
 	if m.Store != (Store{}) {
@@ -167,6 +178,12 @@ func (m *Renew) append(b []byte) []byte {
 	}
 	if m.Lacks != (SlotSet{}) {
 		b = append(b, m.Lacks[:]...)
+	}
+	if hasPast {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Settled), m.Loaded)
+	}
+	if hasFormer {
+		b = append(b, m.Former[:]...)
 	}
 	b = binary.AppendUvarint(b, uint64(len(m.Owned)))
 	for _, s := range m.Owned {

@@ -17,6 +17,8 @@ type Draft struct {
 	// Outlived, if set, reports whether a member that stays in a set is proven to be alive,
 	// so that another may leave it (the survivor rule, L13).
 	Outlived func(stays, leaves member.Number) bool
+	// Heir, if set, returns the running member with the best former copy of a slot, or nil (S11).
+	Heir func(Slot) *Member
 
 	base      *Table
 	t         Table // own copy of Members and Order; slots' sets are replaced, never written to
@@ -79,7 +81,9 @@ func (d *Draft) Change() *Change {
 		now.Epoch, now.PrevEpoch, now.Lost, now.Changed = old.Epoch, old.PrevEpoch, old.Lost, old.Changed
 		if now.Owner != old.Owner || !slices.Equal(now.InSync, old.InSync) || d.newEpochs && old.Epoch > 0 {
 			now.Epoch, now.PrevEpoch = old.Epoch+1, old.Epoch
-			now.Lost = d.lost[h]
+			if now.Lost = d.lost[h]; now.Lost && d.t.Settings.Async {
+				now.Reset = now.Epoch
+			}
 		}
 		if now.Epoch != old.Epoch || now.Home != old.Home || now.Swap != old.Swap ||
 			!slices.Equal(now.Learners, old.Learners) {
@@ -227,10 +231,16 @@ func (d *Draft) keep(h Slot, which func(Incarnation) bool) {
 
 // reset gives the slot to a member without its last copy. It returns false if there is none.
 //
-// With copies on disk the first choice is a member whose last run held the slot, since it may
-// have found most of it on its disk.
+// The first choice is its heir. With copies on disk the next one is a member whose last run held the
+// slot, since it may have found most of it on its disk.
 func (d *Draft) reset(h Slot) bool {
-	if d.t.Settings.Disk {
+	if d.Heir != nil {
+		if m := d.Heir(h); m != nil {
+			d.takeOver(h, m)
+			return true
+		}
+	}
+	if d.t.Settings.HasLogs() {
 		for _, num := range d.walk(h) {
 			if m := d.member(num); m.State != Down && slices.ContainsFunc(d.t.Slots[h].InSync, func(x Incarnation) bool { return x.Num == num }) {
 				d.takeOver(h, m)

@@ -31,11 +31,13 @@ type Candidacy struct {
 	Weight  uint16
 	Store   Store   // what the run has found complete on its disk
 	Lacks   SlotSet // the slots that Store does not hold
+	OldDisk bool    // see Member.OldDisk
 }
 
 // First plans the first table (rule L0) for the members given: numbers and order by
 // name, homes even, each home the owner, all wanted members in sync.
 func (d *Draft) First(cluster [16]byte, s Settings, keys []Key, list []Candidacy) {
+	s.Async = s.Async && d.t.Speaks(member.Protocol7)
 	d.meta.Cluster, d.meta.Settings, d.meta.Keys = &cluster, &s, keys
 	d.t.Cluster, d.t.Settings, d.t.Keys = cluster, s, keys
 	d.t.NextNum = max(d.t.NextNum, 1)
@@ -85,7 +87,7 @@ func (c Candidacy) entry(num member.Number, s State) Member {
 	}
 	return Member{
 		Num: num, ID: c.ID, Name: c.Name, Addr: c.Addr, Boot: c.Boot,
-		State: s, Witness: c.Witness, Weight: w, Store: c.Store,
+		State: s, Witness: c.Witness, Weight: w, Store: c.Store, OldDisk: c.OldDisk,
 	}
 }
 
@@ -133,10 +135,10 @@ func (d *Draft) rejoin(m *Member, c Candidacy) error {
 		next.State = Joining
 	}
 	if same {
-		next.Store = m.Store
+		next.Store, next.OldDisk = m.Store, m.OldDisk
 	}
 	witness := m.Witness != next.Witness
-	old, kept := m.Incarnation(), !same && m.IsContinuedBy(next.Store)
+	old, kept := m.Incarnation(), !same && !c.OldDisk && m.IsContinuedBy(next.Store)
 	*m = next
 	if kept {
 		d.replaceRun(old, next.Incarnation(), &c.Lacks)

@@ -79,6 +79,7 @@ type Member struct {
 	Witness bool // votes, holds no sessions
 	Drain   bool // hands over all its slots, stays a member
 	Placed  bool // an operator gave it its homes: they stay while all members are so marked
+	OldDisk bool // Its run has loaded a log from before deletions that the others may have forgotten (S12).
 	Weight  uint16
 	// Discards rises each time that the member was away for so long that it must delete its
 	// copies, except those that are in sync.
@@ -106,6 +107,7 @@ type SlotState struct {
 	InSync    []Incarnation // the owner among them; sorted by number
 	Learners  []Incarnation // being filled; sorted by number
 	Lost      bool          // the last copy was lost in a reset
+	Reset     uint64        // the slot epoch of the last reset with Settings.Async: former copies are merged (S11)
 	Changed   Epoch
 }
 
@@ -135,6 +137,7 @@ type Settings struct {
 	Replicas     uint8 // successors that hold a copy, 0 to 2
 	Refuse       bool  // on_partition = "refuse"
 	Disk         bool  // durability = "disk"
+	Async        bool  // durability = "async"; it needs Protocol7
 	MinCopies    uint8 // refuse: fewest copies in sync for a write, 1 or 2
 	ReapAfter    time.Duration
 	StallTimeout time.Duration // 0: the last copy is waited for as long as it takes
@@ -174,9 +177,12 @@ func (d Databases) Has(db int) bool { return d>>uint(db)&1 != 0 }
 // UseBackend has a store keep all sessions, unless id is zero.
 func (s *Settings) UseBackend(id [16]byte) {
 	if s.Backend = id; s.HasBackend() {
-		s.Refuse, s.Disk, s.MinCopies, s.Unsharded, s.Margin = true, false, 1, 0, 0
+		s.Refuse, s.Disk, s.Async, s.MinCopies, s.Unsharded, s.Margin = true, false, false, 1, 0, 0
 	}
 }
+
+// HasLogs reports whether members log their sessions.
+func (s *Settings) HasLogs() bool { return s.Disk || s.Async }
 
 // HasBackend reports whether the sessions are in a store outside of the members.
 func (s *Settings) HasBackend() bool { return s.Backend != [16]byte{} }
@@ -214,7 +220,7 @@ const maxWait = 10 * 365 * 24 * time.Hour
 
 // Check returns ErrSettings if a setting is outside of its bounds.
 func (s *Settings) Check() error {
-	if s.Replicas >= Copies || s.MinCopies < 1 || s.MinCopies > 2 || s.ReapAfter <= 0 || s.ReapAfter > maxWait || s.StallTimeout < 0 || s.StallTimeout > maxWait || s.Margin > maxWait {
+	if s.Replicas >= Copies || s.MinCopies < 1 || s.MinCopies > 2 || s.ReapAfter <= 0 || s.ReapAfter > maxWait || s.StallTimeout < 0 || s.StallTimeout > maxWait || s.Margin > maxWait || s.Disk && s.Async {
 		return fmt.Errorf("%w: %+v", ErrSettings, *s)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -62,7 +63,9 @@ func (s *Sessions) load() error {
 	case r.Entries > 0:
 		s.log.Info("sessions loaded from disk", "sessions", held, "took", time.Since(began).Round(time.Millisecond))
 	}
-	if r.ID != (wal.ID{}) { // otherwise the engine waits for the log that RunStore begins
+	if r.IsAsync {
+		s.SetAsync(r.IsClean)
+	} else if r.ID != (wal.ID{}) { // otherwise the engine waits for the log that RunStore begins
 		s.SetStore(r.ID, false)
 	}
 	return nil
@@ -88,20 +91,36 @@ func (k keeper) SetStore(id wal.ID, doubt bool) {
 	}
 }
 
+// SetAsync implements wal.Keeper.
+func (k keeper) SetAsync() {
+	k.stop.mu.Lock()
+	defer k.stop.mu.Unlock()
+	if k.stop.disk.Load() == nil {
+		k.Engine.SetAsync(false)
+	}
+}
+
 // Dump implements wal.Keeper.
 func (k keeper) Dump(slot int) bool { return k.Engine.Dump(ring.Slot(slot)) }
 
 // followDurability uses the store while the cluster keeps sessions on disk.
 func (s *Sessions) followDurability(ctx context.Context) error {
-	for s.store != nil {
+	for hasWarned := false; s.store != nil; {
 		v := s.View()
 		if v.Table.Speaks(member.OldestProtocol) {
 			s.store.MarkNewer()
 		}
 		// A table that does not name this process may be old, so it deletes no log. It begins one, since the
 		// process may come to serve alone with it.
-		if v.Self.Num != 0 || v.Table.Settings.Disk {
-			s.useStore(v.Table.Settings.Disk)
+		if s.logs(&v.Table.Settings) {
+			s.store.SetAsync(v.Table.Settings.Async)
+			s.useStore(true)
+		} else if v.Self.Num != 0 {
+			s.useStore(false)
+		}
+		if !hasWarned && s.hasOldDisk() {
+			hasWarned = true
+			s.log.Warn("the data directory is older than deletions of the other members, as after a restore from a backup: its sessions count only where no other member has a copy")
 		}
 		select {
 		case <-ctx.Done():
@@ -110,6 +129,11 @@ func (s *Sessions) followDurability(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (s *Sessions) hasOldDisk() bool {
+	me := s.View().Table.ByID(s.Dir.ID)
+	return me != nil && me.Boot == s.Dir.Boot && me.OldDisk
 }
 
 func (s *Sessions) useStore(yes bool) {
@@ -122,16 +146,35 @@ func (s *Sessions) useStore(yes bool) {
 func (s *Sessions) HasDisk() bool { return s.store != nil }
 
 // OnDisk reports whether the cluster keeps sessions on disk, and this agent can.
-func (s *Sessions) OnDisk() bool { return s.store != nil && s.View().Table.Settings.Disk }
+func (s *Sessions) OnDisk() bool { return s.store != nil && s.logs(&s.View().Table.Settings) }
+
+// logs reports whether this agent logs sessions under some settings. One that must not save them at a stop writes an
+// async log only if its own files ask for that.
+func (s *Sessions) logs(cluster *ring.Settings) bool {
+	return cluster.Disk || cluster.Async && (s.Config.Session.SaveOnStop || s.Config.Cluster.Durability == config.Async)
+}
 
 // DiskProblem returns why a restart of the whole cluster would lose sessions of this
 // member that the cluster keeps on disk, "" if it would not.
 func (s *Sessions) DiskProblem() string {
-	m := s.View().Table.ByID(s.Dir.ID)
+	t := s.View().Table
+	m := t.ByID(s.Dir.ID)
 	if !s.OnDisk() || m == nil {
 		return ""
 	}
-	return diskProblem(s.store.State(), m.Store)
+	state := s.store.State()
+	if t.Settings.Async { // the table has no id of such a log
+		return diskProblem(state, state.ID)
+	}
+	return diskProblem(state, m.Store)
+}
+
+// LogFailure returns why this agent has given up an async log, or "".
+func (s *Sessions) LogFailure() string {
+	if !s.OnDisk() || !s.View().Table.Settings.Async || !s.store.State().HasFailed {
+		return ""
+	}
+	return s.store.State().Reason
 }
 
 // diskProblem compares the state of a store with the id that the table has of it.
@@ -166,6 +209,10 @@ func (s *Sessions) diskStats() map[string]string {
 	out := map[string]string{
 		"durability": "disk", "fsync": s.Config.Session.Fsync, "whole": strconv.FormatBool(state.Whole),
 		"log_bytes": strconv.FormatInt(state.Bytes, 10),
+	}
+	if s.View().Table.Settings.Async {
+		out["durability"] = string(config.Async)
+		delete(out, "fsync")
 	}
 	if !state.Whole {
 		out["reason"] = state.Reason

@@ -50,6 +50,9 @@ func (s *Sessions) AddWarnings(counts map[string]uint64) {
 	if f.OutOfMemory > 0 {
 		counts["Rejected writes"+advice] = f.OutOfMemory
 	}
+	if s.hasOldDisk() {
+		counts["Started from an old disk, such as a backup, whose sessions count only where no other member has a copy"] = 1
+	}
 	if f.LostSlots > 0 {
 		counts["Lost the sessions of this many of the 1024 slots, since all members with a copy ended without saving them"] = f.LostSlots
 	}

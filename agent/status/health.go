@@ -71,7 +71,9 @@ func (s *Status) ownFindings() (out []verdict.Finding) {
 	awaited, advice := cluster.CutAdvice(s.Cluster.Awaited())
 	add(verdict.Finding{Check: verdict.Members, Text: awaited, Advice: advice})
 	if s.Sessions.View().Self.Num != 0 { // else the settings may be outdated
-		add(verdict.Finding{Check: verdict.Storage, Text: s.Sessions.DiskProblem()})
+		if s.Sessions.View().Table.Settings.Disk { // an async log has a warning instead
+			add(verdict.Finding{Check: verdict.Storage, Text: s.Sessions.DiskProblem()})
+		}
 		add(verdict.Finding{Check: verdict.Storage, Text: backend})
 	}
 	if s.Sessions.LacksRoomToSave() && s.Cluster.Alone() {

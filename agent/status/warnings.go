@@ -73,6 +73,15 @@ func (s *Status) roomWarning() []catalog.MemberWarning {
 	return []catalog.MemberWarning{{Text: "A stop of all agents would lose sessions, since a disk has no room to save them: " + roomAdvice}}
 }
 
+// logWarning warns if this agent goes on without its async log.
+func (s *Status) logWarning() []catalog.MemberWarning {
+	why := s.Sessions.LogFailure()
+	if why == "" {
+		return nil
+	}
+	return []catalog.MemberWarning{{Text: "Sessions are kept in memory only, since their log in data_dir has failed: " + why}}
+}
+
 // configWarnings names the settings of this agent's files that the cluster lacks, and a StatefulSet that it cannot read.
 func (s *Status) configWarnings() (out []catalog.MemberWarning) {
 	for _, text := range append(s.Cluster.IgnoredSettings(), s.PodProblem()) {

@@ -95,6 +95,9 @@ type stored struct {
 	lacks  ring.SlotSet
 	sent   int64 // by the member's clock
 	hinted bool
+	loaded uint64 // these three as in ring.Renew
+	former ring.SlotSet
+	awaits bool
 }
 
 // slotTimes are the leader's own clocks for each slot.

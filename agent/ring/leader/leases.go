@@ -25,9 +25,10 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 	r := c.current(m.From)
 	// A late one must not restore the name of a disk that has failed.
 	if was := c.stores[m.ID]; was.boot != m.From.Boot || was.sent <= m.Sent {
-		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent, m.Hinted}
+		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent, m.Hinted, m.Loaded, m.Former, m.Awaits}
 		c.urgent = c.urgent || was.boot != m.From.Boot || was.store != m.Store
 	}
+	c.settlement.stamp = max(c.settlement.stamp, m.Settled)
 	if r == nil { // the table does not name this run: it gets the table, and may find itself there
 		c.sendTable(m)
 		return

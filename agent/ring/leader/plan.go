@@ -19,6 +19,7 @@ func (c *Core) plan(now time.Duration) {
 	c.observe(now)
 	d := ring.NewDraft(c.table)
 	d.Outlived = func(stays, leaves member.Number) bool { return c.outlived(now, d, stays, leaves) }
+	d.Heir = func(h ring.Slot) *ring.Member { return heirOf(c, d.Table(), h) }
 	c.addCopies(now, d)
 	c.addMembers(now, d)
 	c.recordStores(d)
@@ -185,8 +186,8 @@ func (c *Core) addMembers(now time.Duration, d *ring.Draft) {
 				if c.stores[s.ID].boot != s.Boot || awaitsReturn(c, now) {
 					continue // its next Renew says what its disk holds
 				}
-				s.Store, s.Lacks = c.stores[s.ID].store, c.stores[s.ID].lacks
-				if !c.table.Settings.Disk && m.IsContinuedBy(s.Store) {
+				s.Store, s.Lacks, s.OldDisk = c.stores[s.ID].store, c.stores[s.ID].lacks, hasOldDisk(c, s)
+				if !c.table.Settings.Disk && m != nil && m.IsContinuedBy(s.Store) {
 					expectSaved(c, d)
 				}
 			}
@@ -199,7 +200,7 @@ func (c *Core) addMembers(now time.Duration, d *ring.Draft) {
 			d.MarkDown(m.Num) // no other member can notice that the run before this one has ended
 		}
 		err := d.Join(s.Candidacy)
-		hasCopies := isDown && (!isNew || c.table.Settings.Disk)
+		hasCopies := isDown && (!isNew || c.table.Settings.HasLogs())
 		if err == nil && hasCopies && now-c.run(m.Num).downAt >= c.p.DownMax {
 			d.Discard(m.Num)
 		}
@@ -289,20 +290,25 @@ func (c *Core) markDown(now time.Duration, d *ring.Draft) map[member.Number]bool
 	return downs
 }
 
-// resetSlots gives slots whose copies are all lost a new owner (rule L4), in serve mode and
-// after a while.
+// resetSlots gives slots whose copies are all lost a new owner, in serve mode: their heir (rule S11), or any
+// member after a while (rule L4).
 func (c *Core) resetSlots(now time.Duration, d *ring.Draft) {
 	if c.table.Settings.Refuse || c.table.Settings.StallTimeout <= 0 {
 		return
 	}
-	n := 0
+	empty := 0
 	for h := range ring.Slot(ring.Slots) {
-		if at := c.slots.stalled[h]; at != never && now-at >= stallTimeout(c, h) && d.Reset(h) {
-			n++
+		if !d.Table().Stalled(h) {
+			continue
+		}
+		at, heir := c.slots.stalled[h], d.Heir(h)
+		isDue := at != never && now-at >= stallTimeout(c, h) || mayInherit(c, heir)
+		if isDue && d.Reset(h) && heir == nil {
+			empty++
 		}
 	}
-	if n > 0 {
-		c.do(Note{Kind: NoteReset, Count: n})
+	if empty > 0 {
+		c.do(Note{Kind: NoteReset, Count: empty})
 	}
 }
 

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 // mayBringSessions reports whether a new run of a member, nil for a new member, may have found
 // sessions on its disk.
 func mayBringSessions(c *Core, m *ring.Member) bool {
-	return c.table.Settings.Disk || m != nil
+	return c.table.Settings.HasLogs() || m != nil
 }
 
 // expectSaved is called when a member returns from an orderly stop. The members that have been silent
@@ -42,7 +43,7 @@ func isAboutToReturn(c *Core, now time.Duration, m *ring.Member) bool {
 // the members that return with it are added in the same table, and owners ask it before they serve. At another
 // address it can be added only when its former run is down.
 func awaitsReturn(c *Core, now time.Duration) bool {
-	return slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
+	return awaitsSettled(c, now) || slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
 		s, ok := newRun(c, now, &m)
 		said := c.stores[m.ID]
 		return ok && (said.boot != s.Boot || said.hinted && s.Addr != m.Addr && m.State != ring.Down && m.ID != c.self)
@@ -56,4 +57,52 @@ func stallTimeout(c *Core, h ring.Slot) time.Duration {
 		return max(s.StallTimeout, s.ReapAfter)
 	}
 	return s.StallTimeout
+}
+
+// awaitsSettled reports whether a new leader has yet to hear from some member how far deletions are settled. Without
+// that it could not recognize an old disk, such as its own.
+func awaitsSettled(c *Core, now time.Duration) bool {
+	if !c.table.Settings.HasLogs() || now-c.elected >= 2*ring.LeaseTime {
+		return false
+	}
+	return slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
+		_, hasSaid := c.stores[m.ID]
+		return !hasSaid && m.State != ring.Down && !m.Witness
+	})
+}
+
+// hasOldDisk reports whether a run has loaded a log that ends before deletions which are settled (S12). These settle
+// only while all members are present, so that is not the log of the member's last run, or it was given up.
+func hasOldDisk(c *Core, s GossipMember) bool {
+	loaded := c.stores[s.ID].loaded
+	return loaded != 0 && loaded < c.settlement.stamp && !s.Witness && c.table.Speaks(member.Protocol7)
+}
+
+// heirOf returns the running member with the best former copy of a slot, or nil (S11). That is one whose last run is
+// still in the slot's set, or else the one with the latest log. An old disk comes last.
+func heirOf(c *Core, t *ring.Table, h ring.Slot) (heir *ring.Member) {
+	var best uint64
+	for i := range t.Members {
+		m := &t.Members[i]
+		said := c.stores[m.ID]
+		if said.boot != m.Boot || m.State == ring.Down || m.Witness || !said.former.Has(h) {
+			continue
+		}
+		rank := said.loaded + 1
+		if _, wasInSync := t.Slots[h].InSyncBoot(m.Num); m.OldDisk {
+			rank = 0
+		} else if wasInSync {
+			rank = math.MaxUint64
+		}
+		if heir == nil || rank > best {
+			heir, best = m, rank
+		}
+	}
+	return heir
+}
+
+// mayInherit reports whether a stalled slot goes to its heir without waiting for its holders. They merge their copies
+// when they return, which takes no deleted session out of an old disk's copy.
+func mayInherit(c *Core, heir *ring.Member) bool {
+	return heir != nil && !heir.OldDisk && !c.stores[heir.ID].awaits
 }

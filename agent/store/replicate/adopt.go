@@ -41,6 +41,8 @@ func (n *Node) adopt(tab *ring.Table) {
 		n.Restart.OnFirstTable()
 	}
 	n.followAwait()
+	n.countLosses(old)
+	n.Restart.FollowCopies(old)
 	n.storage.onTable(old, me)
 	if me != nil {
 		n.Restart.OnNamed()
@@ -85,18 +87,21 @@ func (n *Node) reconfigure(h ring.Slot, old *ring.Table) {
 	n.storage.onSlot(h, slotClosed, &old.Slots[h])
 	n.fetches.Reset(h)
 	if n.Owns(h) {
-		n.countLoss(h, old)
 		n.takeovers.Begin(h)
 	} else {
 		n.gate.Dismiss(h)
 	}
 }
 
-// countLoss counts a slot that this member gets after its last copy was lost. A log on this member's disk may still have it.
-func (n *Node) countLoss(h ring.Slot, old *ring.Table) {
-	_, wasHere := old.Slots[h].InSyncBoot(n.Self().Num)
-	if t := n.Table(); t.Slots[h].Lost && t.Slots[h].Epoch != old.Slots[h].Epoch && !(t.Settings.Disk && wasHere) {
-		n.lost++
+// countLosses counts the slots that this member gets after their last copy was lost, unless it still has a former one.
+func (n *Node) countLosses(old *ring.Table) {
+	t := n.Table()
+	for h := range ring.Slot(ring.Slots) {
+		_, wasHere := old.Slots[h].InSyncBoot(n.Self().Num)
+		hasCopy := t.Settings.Disk && wasHere || n.Restart.HasFormerCopy(h)
+		if t.Slots[h].Lost && t.Slots[h].Epoch != old.Slots[h].Epoch && n.Owns(h) && !hasCopy {
+			n.lost++
+		}
 	}
 }
 

@@ -105,7 +105,7 @@ func buildReplicated(f foundation) (stages, storage) {
 	return s, &replicated{
 		view: b.View, peers: b.Peers, step: b.Step, stages: s, fetches: f.fetches,
 		committer: committer, transfers: transfers, loans: loans, borrower: borrower, copies: held, catchUps: catchUps, uses: lastUses,
-		retirement: copies.NewRetirement(b, held),
+		retirement: copies.NewRetirement(b, held, f.Restart),
 		lender:     readlease.NewLender(b, loans, f.judge, committer, touches),
 		handoffs:   handoff.New(b, f.answers, runner, transfers),
 		repairs:    repair.New(b, changes, runner, transfers, catchUps),

@@ -17,6 +17,12 @@ func (n *Node) SetStore(id ring.Store, doubt bool) {
 	n.Store.SetStore(id, doubt)
 }
 
+// SetAsync has changes logged for a disk that nothing waits for. See replica.Store.SetAsync.
+func (n *Node) SetAsync(isClean bool) {
+	n.lease.RenewNow()
+	n.Store.SetAsync(isClean)
+}
+
 // Load applies the log of an earlier process before the first step. elapsed is the time since it was written.
 func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error {
 	n.driver.SetTime(t)

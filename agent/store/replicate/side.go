@@ -105,8 +105,9 @@ func (n *Node) onContact() {
 
 // onPing answers with what another member needs to know for its own standing.
 func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
+	mayGetHints := n.IsAlone() || n.Peers.Peer(from.Num).Epoch() > n.Table().Epoch && n.Restart.MayHandOff()
 	n.Peers.Send(from, &message.Pong{
-		Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !n.IsAlone() && n.Records.Hinted() == 0,
+		Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !mayGetHints && n.Records.Hinted() == 0,
 		Unsure: n.Restart.IsUnsure(), Awaits: n.Restart.IsAwaiting(),
 	})
 	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side

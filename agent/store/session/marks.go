@@ -92,7 +92,7 @@ func (r *Record) mark(before *Record, env *Env) {
 		m.Origin, m.Deleted = Blind, env.Stamp.HLC
 	case isNew && s.Forgotten != 0: // one of those deletions may have been of this key
 		m.Origin, m.Deleted = Deletion, s.Forgotten
-	case isNew, m.Deleted <= s.Settled:
+	case isNew, m.Deleted <= s.Settled, m.Origin == Blind && !s.Blind:
 		m.Origin, m.Deleted = Settled, s.Settled
 	}
 	m.Apart = m.Apart && uint64(r.Created)<<16 > s.Settled

@@ -57,3 +57,8 @@ type step interface {
 type Changes interface {
 	Add(ring.Slot, session.ID)
 }
+
+// Restart knows from which records a slot may restart (S11).
+type Restart interface {
+	HasFormerCopy(ring.Slot) bool
+}

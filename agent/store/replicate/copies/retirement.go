@@ -19,13 +19,14 @@ type Retirement struct {
 	peers   peers
 	step    step
 	copies  *Copies
+	restart Restart
 
 	requestedAt int64
 }
 
 // NewRetirement returns the retirement of records that c holds.
-func NewRetirement(b replica.Base, c *Copies) *Retirement {
-	return &Retirement{view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step, copies: c}
+func NewRetirement(b replica.Base, c *Copies, restart Restart) *Retirement {
+	return &Retirement{view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step, copies: c, restart: restart}
 }
 
 // Tick asks the owners of slots that this member is no replica of whether it may remove
@@ -105,9 +106,10 @@ func (r *Retirement) ObeyDiscards(count uint32, old *ring.Table) {
 		r.removeOld(func(ring.Slot) bool { return true })
 	case wasActive && r.view.Now().Since(activeAt) > r.view.Params.Away:
 		// If it may be a learner that is catching up, the owner relies on what it has
-		// listed.
+		// listed. All members may have been away for as long, and then a slot needs its former copies.
 		r.removeOld(func(h ring.Slot) bool {
-			return r.copies.listedAt[h] <= activeAt && !slices.Contains(old.Slots[h].Learners, r.view.Self())
+			mayBeCounted := r.copies.listedAt[h] > activeAt || slices.Contains(old.Slots[h].Learners, r.view.Self())
+			return !mayBeCounted && !r.restart.HasFormerCopy(h)
 		})
 	}
 }

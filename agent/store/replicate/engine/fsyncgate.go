@@ -168,6 +168,16 @@ func (e *Engine) SetStore(id ring.Store, doubt bool) {
 	})
 }
 
+// SetAsync is SetStore for a log that nothing waits for. isClean says that the one that was loaded has all changes of
+// the process before.
+func (e *Engine) SetAsync(isClean bool) {
+	e.step(func(replica.Time, *replica.Out) {
+		e.node.SetAsync(isClean)
+		e.gate.closed, e.gate.doubt = false, false
+		e.endFirstLog()
+	})
+}
+
 // Load takes the log of an earlier process, in its order, before Run. written is the date of these records, and newest
 // that of the log's last ones. It returns replica.ErrJournal if the log is damaged.
 func (e *Engine) Load(records []byte, written, newest time.Time) (err error) {

@@ -51,6 +51,7 @@ func (s *Store) DumpSlot(h ring.Slot, logPending func(has func(session.ID) bool)
 	}
 	if h == 0 {
 		s.SetDiscards(s.discards)
+		s.logCheckpoint()
 	}
 	limit := len(s.step.out.Log) + s.view.Params.StepRecords*bytesPerRecord
 	switch {

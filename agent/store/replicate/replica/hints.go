@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -26,6 +27,26 @@ func (s *Store) AddHint(e *session.Entry, since int64) {
 	if len(s.hints) > s.hintsKept+s.hintsKept/4+minHints { // the queue keeps removed records in memory
 		s.hints = slices.DeleteFunc(s.hints, func(x Hint) bool { return !x.Hinted })
 		s.hintsKept = len(s.hints)
+	}
+}
+
+// HintSlot has the owner merge this member's copy of a slot, which was in sync until some time (S11).
+func (s *Store) HintSlot(h ring.Slot, until int64) {
+	for _, e := range session.ByUse(s.Records.InSlot(h)) {
+		if e.Dead { // a tombstone revives nothing, however old it is
+			s.AddHint(e, s.view.now.Mono)
+		} else {
+			s.AddHint(e, until)
+		}
+	}
+}
+
+// DropLoadedHints gives up the hints of the living sessions that are older than this process (S12).
+func (s *Store) DropLoadedHints() {
+	for _, x := range s.hints {
+		if !x.Dead && x.Born < s.view.started.Mono {
+			s.SetHinted(x.Entry, false)
+		}
 	}
 }
 

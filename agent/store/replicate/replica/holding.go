@@ -13,7 +13,7 @@ type Holding uint8
 // The holdings.
 const (
 	Leftovers Holding = iota // They may have been changed or deleted since.
-	Partial                  // They may lack the last changes before a crash, and others may be missing.
+	Partial                  // They may lack later changes, and others may be missing.
 	Complete
 )
 
@@ -27,6 +27,9 @@ type Loaded struct {
 
 // SetLoaded says what this process has loaded.
 func (s *Store) SetLoaded(l Loaded) { s.loaded = l }
+
+// LoadedAt returns when the process before this one has ended.
+func (s *Store) LoadedAt() int64 { return s.view.started.Mono - int64(s.loaded.Age) }
 
 // IsOutdated reports whether the loaded records are older than tombstones are kept. Without a leader they are not
 // served then: a write would revive a session that others have deleted (E2).
@@ -50,7 +53,11 @@ func (s *Store) HoldsLoaded(h ring.Slot) Holding {
 	table := s.view.table
 	me := table.Member(s.view.Sender().Num)
 	switch {
-	case !table.Slots[h].InSyncHas(me.Incarnation()), s.loaded.Lacks.Has(h), s.IsOutdated():
+	case !table.Slots[h].InSyncHas(me.Incarnation()), s.IsOutdated():
+		return Leftovers
+	case s.loaded.Lacks.Has(h) && table.Settings.Async && s.checkpoint.loaded != 0: // its log has what others went on with
+		return Partial
+	case s.loaded.Lacks.Has(h):
 		return Leftovers
 	case s.loaded.Crashed && !me.IsContinuedBy(s.Journal.Store()):
 		return Partial

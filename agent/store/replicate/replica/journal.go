@@ -15,15 +15,17 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// Journal is the log of changes that a disk keeps (durability = "disk"). Each
+// Journal is the log of changes that a disk keeps. Each
 // change becomes a record of Out.Log, numbered from 1 in each run of the process.
 // Messages and answers that promise something leave when the records that they
 // depend on are on disk. Other messages leave at once, so that the disks of all
-// members write at the same time.
+// members write at the same time. With durability = "async" nothing waits.
 type Journal struct {
 	on    bool // a disk keeps the log, or is about to
 	last  uint64
 	store ring.Store
+	// isClean says that this process has loaded an async log which its predecessor has closed.
+	isClean bool
 	// whole is the first slot that the dump has not finished: the log may be cut after the
 	// record that a delta in it is based on.
 	whole   ring.Slot
@@ -42,6 +44,7 @@ const (
 	logTouchWithMargin // since format 5
 	logUse             // since format 7
 	logPiece           // since format 7
+	logCheckpoint      // since format 7
 )
 
 // The flags of a logged put.
@@ -193,6 +196,16 @@ func (s *Store) SetStore(id ring.Store, doubt bool) {
 	s.Journal.loading = nil // a crash has ended its dump
 }
 
+// SetAsync has changes logged for a disk that nothing waits for, so it has no id. isClean says that the log that was
+// loaded has all changes of the process before.
+func (s *Store) SetAsync(isClean bool) {
+	s.SetStore(ring.Store{}, false)
+	s.Journal.on, s.Journal.isClean = true, isClean
+}
+
+// IsClean returns what SetAsync was told last.
+func (j *Journal) IsClean() bool { return j.isClean }
+
 // Load applies log records of an earlier run, in their order, before the first step.
 // elapsed is the time since they were written: sessions have aged by that. Load
 // returns ErrJournal for damaged records, after it has applied those before them.
@@ -263,6 +276,10 @@ func (l loader) record(r *codec.Reader) (id session.ID, err error) {
 		hinted := r.Bool()
 		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
 			l.setHinted(e, hinted)
+		}
+	case logCheckpoint:
+		if stamp, settled := r.Uvarint(), r.Uvarint(); r.Err() == nil {
+			l.loadCheckpoint(stamp, settled)
 		}
 	case logDiscards:
 		if k := r.Uvarint(); r.Err() == nil && k <= math.MaxUint32 {

@@ -22,6 +22,8 @@ type Lease struct {
 	term      uint64
 	saved     ring.Store
 	lacks     ring.SlotSet
+	former    ring.SlotSet
+	awaits    bool
 
 	last       *ring.Renew // sent
 	operations uint64      // until then
@@ -46,6 +48,11 @@ func (l *Lease) RenewNow() { l.renewAt = 0 }
 // table names it, and of its own once it stops. lacks has the slots that they do not cover.
 func (l *Lease) SetSaved(id ring.Store, lacks ring.SlotSet) {
 	l.saved, l.lacks, l.renewAt = id, lacks, 0
+}
+
+// SetFormer tells the leader of which slots this member has a former copy, and whether it awaits later ones (S11).
+func (l *Lease) SetFormer(slots ring.SlotSet, awaits bool) {
+	l.former, l.awaits = slots, awaits && slots != ring.SlotSet{}
 }
 
 // Tick asks for the next lease. A member whose count of operations stands still leaves out every second request.
@@ -76,6 +83,10 @@ func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.view.self.Num, Boot: l.view.Boot}, ID: l.view.ID, Sent: l.view.now.Mono, Epoch: l.view.table.Epoch, Store: l.store.Journal.Store(),
 		Stamp: l.store.LeastStamp(), Hinted: l.store.Records.Hinted() > 0, Forgotten: l.store.Absence.forgotten,
+		Loaded: l.store.checkpoint.loaded, Former: l.former, Awaits: l.awaits,
+	}
+	if l.view.table.Speaks(member.Protocol7) || r.Loaded != 0 {
+		r.Settled = l.store.Absence.settled
 	}
 	if l.saved != (ring.Store{}) {
 		r.Store, r.Lacks = l.saved, l.lacks

@@ -19,6 +19,7 @@ type Store struct {
 
 	loaded     Loaded
 	downtime   downtime
+	checkpoint checkpoint
 	activeAt   *int64 // nil: not yet
 	hints      []Hint
 	hintsKept  int              // their number after the last search for those that are done

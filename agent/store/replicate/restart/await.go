@@ -86,6 +86,7 @@ func (r *Restart) TickAwait() {
 	if r.IsUnsure() && (r.view.IsNamed() && len(r.Awaited()) == 0 || r.TimeToAwait() <= 0) {
 		r.unsureOf = nil
 	}
+	r.offerCopies()
 }
 
 // TimeToAwait returns how much longer this process waits at most.
@@ -136,4 +137,24 @@ func (r *Restart) isExpected(x ring.Incarnation) bool {
 	}
 	// It may have stopped while this member was away.
 	return r.awaits && r.TimeToAwait() > 0 && !r.peers.Peer(x.Num).WasHeard(x.Boot)
+}
+
+// HasLateHolders reports whether all other holders of a slot seem to have stopped, and are no longer awaited. Keys are then
+// not created blind (S9), since they would lose against the older ones that these members bring.
+func (r *Restart) HasLateHolders(h ring.Slot) bool {
+	table := r.view.Table()
+	return !table.Settings.Disk && !slices.ContainsFunc(table.Slots[h].InSync, func(x ring.Incarnation) bool {
+		return x.Num != r.view.Sender().Num && !r.isLate(x)
+	})
+}
+
+func (r *Restart) isLate(x ring.Incarnation) bool {
+	if at, ok := r.stops[x]; ok {
+		return r.view.Now().Since(at) >= AwaitFor
+	}
+	peer, hasEnded := r.peers.Peer(x.Num), r.view.HasEnded(x) || r.view.Table().MayHaveSaved(x.Num)
+	if peer.WasHeard(x.Boot) {
+		return hasEnded && r.view.Now().Since(peer.HeardAt()) >= AwaitFor
+	}
+	return r.TimeToAwait() <= 0 && (hasEnded || r.awaits || !r.view.IsNamed())
 }

@@ -20,11 +20,16 @@ type records interface {
 
 type store interface {
 	AppendRecords(b []byte, t replica.Time, h ring.Slot, which func(*session.Entry) bool) []byte
+	ActiveAt() (int64, bool)
 	DoubtedDowntime() time.Duration
+	DropLoadedHints()
 	DropOldHints()
+	HintSlot(h ring.Slot, until int64)
 	Holds(h ring.Slot) replica.Holding
 	HoldsLoaded(h ring.Slot) replica.Holding
 	IsOutdated() bool
+	LoadedAt() int64
+	LoadedCheckpoint() uint64
 	Remove(e *session.Entry)
 	RenewHints(which func(*session.Entry) bool)
 	SetLoaded(l replica.Loaded)
@@ -32,7 +37,9 @@ type store interface {
 }
 
 type journal interface {
+	IsClean() bool
 	IsOn() bool
+	Store() ring.Store
 }
 
 type clock interface {
@@ -47,5 +54,6 @@ type peers interface {
 
 // Lease tells the leader of saved sessions.
 type Lease interface {
+	SetFormer(slots ring.SlotSet, awaits bool)
 	SetSaved(id ring.Store, lacks ring.SlotSet)
 }

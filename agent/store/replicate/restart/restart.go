@@ -16,7 +16,7 @@ type Manifest struct {
 	Run member.Boot
 	// Crashed says that this run ended without saving. Later processes have served alone.
 	Crashed bool
-	// Logged says that the records are in the log of durability = "disk".
+	// Logged says that the records are in the log.
 	Logged bool
 	// Outdated says that the records were too old to be served alone when they were loaded.
 	Outdated bool
@@ -44,6 +44,7 @@ type Restart struct {
 	ranUntil time.Time // the newest stamp in the loaded records
 	restored bool      // there was an orderly stop
 	named    bool      // a table has named this process
+	former   map[ring.Slot]formerCopy
 
 	unsureOf     []member.Number            // the members that may have saved sessions; nil: this process is sure
 	awaits       bool                       // it knows that others have stopped with its predecessor, or later
@@ -56,7 +57,7 @@ type Restart struct {
 func New(b replica.Base, lease Lease) *Restart {
 	return &Restart{
 		view: b.View, records: b.Store.Records, store: b.Store, journal: &b.Store.Journal, clock: &b.Store.Clock, peers: b.Peers,
-		lease: lease, found: Manifest{Crashed: true}, stops: map[ring.Incarnation]int64{},
+		lease: lease, found: Manifest{Crashed: true}, stops: map[ring.Incarnation]int64{}, former: map[ring.Slot]formerCopy{},
 	}
 }
 
@@ -143,6 +144,7 @@ func (r *Restart) RanUntil() time.Time {
 
 // Restore takes the manifest of the process before, after its records were loaded.
 func (r *Restart) Restore(m Manifest, age time.Duration) {
+	m.Crashed = m.Crashed || m.Logged && !r.journal.IsClean() && r.journal.Store() == ring.Store{} // the log has not survived the stop
 	r.found, r.restored = m, true
 	r.describeLoaded(age)
 	for h := ring.Slot(0); h < ring.Slots && !m.Logged; h++ {
@@ -153,8 +155,12 @@ func (r *Restart) Restore(m Manifest, age time.Duration) {
 			})
 		}
 	}
-	if !m.Crashed && !m.Logged {
+	switch {
+	case m.Crashed:
+	case !m.Logged:
 		r.lease.SetSaved(ring.Store(m.Run), m.Lacks)
+	case r.journal.IsClean(): // an async log has no id of its own
+		r.lease.SetSaved(ring.Store(m.Run), ring.SlotSet{})
 	}
 }
 
@@ -166,6 +172,9 @@ func (r *Restart) OnNamed() {
 	}
 	r.named = true
 	r.lease.SetSaved(ring.Store{}, ring.SlotSet{})
+	if r.view.Table().ByID(r.view.ID).OldDisk {
+		r.store.DropLoadedHints()
+	}
 	if !r.restored || r.found.Logged {
 		return
 	}

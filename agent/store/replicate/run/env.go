@@ -36,7 +36,7 @@ func (ws *writes) env(h ring.Slot, id session.ID, stamp uint64, e *session.Entry
 		MarksLapses:  ws.view.Table().Speaks(member.Protocol7),
 		KeepsResults: ws.committer.IsInDoubt(h, stamp),
 	}
-	env.Sides.Flushed = flushed
+	env.Sides.Flushed, env.Sides.Blind = flushed, env.Sides.Blind && !ws.judge.HasLateHolders(h)
 	if e != nil {
 		env.Read, env.Left = e.WasRead(), ws.store.TimeLeft(e)
 		return env

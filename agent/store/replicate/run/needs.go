@@ -83,4 +83,6 @@ type Renewals interface {
 type Judge interface {
 	// IsPrepared reports whether a batch may rely on what it has seen of a key at some time.
 	IsPrepared(h ring.Slot, id session.ID, at int64) bool
+	// HasLateHolders reports whether the keys that others hold of a slot must not replace those that are written now.
+	HasLateHolders(h ring.Slot) bool
 }

@@ -48,7 +48,7 @@ type Parts struct {
 func New(b replica.Base, p Parts) *Runner {
 	ws := &writes{
 		view: b.View, records: b.Store.Records, store: b.Store, step: b.Step,
-		answers: p.Answers, committer: p.Committer, abilities: p.Committer.Abilities(), room: p.Room,
+		answers: p.Answers, committer: p.Committer, abilities: p.Committer.Abilities(), room: p.Room, judge: p.Judge,
 	}
 	hs := &holds{answers: p.Answers, readers: map[session.ID]*write{}}
 	bs := &batches{

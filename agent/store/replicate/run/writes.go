@@ -24,6 +24,7 @@ type writes struct {
 	committer commit.Committer
 	abilities commit.Abilities
 	room      Room
+	judge     Judge
 
 	pending [ring.Slots]map[session.ID]*write
 	watches keystate.Watches

@@ -25,6 +25,7 @@ type checker struct {
 	ids    map[session.ID]*family
 	past   replica.Stats // counters of processes that have ended
 	lost   bool          // the last copy of a slot was lost: no more checks
+	merges bool          // slots may restart from former copies, and the checks go on (S11)
 }
 
 func (c *checker) init(w *world) {
@@ -210,7 +211,7 @@ func (c *checker) checkTable(old, t *ring.Table) {
 			c.fail("slot %d changed without a new slot epoch", h)
 		}
 		c.w.split = c.w.split || !t.Settings.Refuse && t.Stalled(h)
-		if b.Lost && !a.Lost {
+		if b.Lost && !a.Lost && !c.merges {
 			c.lost = true
 			if c.w.disk && !c.w.settingsChange {
 				c.fail("the copies of slot %d are given up: %v", h, a.InSync)
@@ -396,7 +397,7 @@ func (w *world) soleHolder(r *session.Response, began int64) holders {
 // or has crashed without a whole log. In serve mode they go by their disks, and cannot know of uses in that epoch (S7).
 func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool {
 	m := w.raft.table.Member(r.Owner)
-	if m == nil || w.refuse {
+	if m == nil || w.refuse || !r.Stale {
 		return false
 	}
 	server := w.hosts[w.byID[m.ID]]

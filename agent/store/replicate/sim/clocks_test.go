@@ -43,7 +43,7 @@ func (c *clocks) init(w *world) {
 		}
 	}
 	for _, h := range w.hosts {
-		if w.disk || w.wrongClocks && !w.backend { // dates are only as exact as the right clocks agree
+		if w.disk || w.async || w.wrongClocks && !w.backend { // dates are only as exact as the right clocks agree
 			h.wallOff /= 100
 		}
 	}

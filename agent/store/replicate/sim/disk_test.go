@@ -22,6 +22,7 @@ type disk struct {
 	labelled int        // in which run of the machine the label was written
 	kernel   int        // the present run of the machine
 	clean    bool       // the last process ended regularly
+	async    bool       // the label says so: nothing waits for the log
 	backups  []backup
 
 	// The part that does not survive.
@@ -35,6 +36,7 @@ type disk struct {
 	dump    dump
 	rewrite bool
 
+	wantsAsync bool
 	unwanted   bool  // session.durability is "memory" now
 	full       int64 // the disk is full until then
 	labelStuck bool  // the id cannot be removed until then
@@ -70,6 +72,7 @@ type backup struct {
 	log              *wal
 	label            ring.Store
 	labelled, kernel int
+	async            bool
 }
 
 func (l *wal) clone() *wal {
@@ -81,7 +84,7 @@ func (l *wal) clone() *wal {
 
 // holds returns the id that a new process would find.
 func (p *disk) holds() ring.Store {
-	if p.h.w.syncEverySecond && !p.clean && p.labelled != p.kernel {
+	if p.async || p.h.w.syncEverySecond && !p.clean && p.labelled != p.kernel {
 		return ring.Store{}
 	}
 	return p.label
@@ -130,14 +133,17 @@ func (p *disk) load() {
 	}
 	id := p.holds()
 	w.logf("m%d finds store %x with %d sessions", h.idx, id[:2], records(h))
-	if id == (ring.Store{}) {
+	if p.wantsAsync = p.async; p.async && p.label != (ring.Store{}) {
+		h.setAsync(p.clean)
+		p.wal, p.open, p.clean = p.log, true, false
+	} else if id == (ring.Store{}) {
 		h.setStore(id, false)
 		p.later(0, p.rebuild)
 	} else {
 		p.wal, p.open, p.clean, p.labelled = p.log, true, false, p.kernel
 		h.setStore(id, false)
 	}
-	if w.syncEverySecond {
+	if w.syncEverySecond || w.async {
 		p.later(sc, p.syncNow)
 	}
 }
@@ -160,7 +166,9 @@ func (p *disk) append(upto uint64, records []byte) {
 		return
 	}
 	p.pending = append(p.pending, logged{records: slices.Clone(records), at: p.h.w.now})
-	if !p.busy {
+	if p.async && len(p.pending) == 1 {
+		p.later(100*ms, p.next)
+	} else if !p.busy && !p.async {
 		p.later(0, p.next)
 	}
 }
@@ -241,7 +249,7 @@ func (l *wal) add(waiting []logged, h *host) {
 		}
 	}
 	l.entries = append(l.entries, entry)
-	if !w.syncEverySecond {
+	if !w.syncEverySecond && !h.disk.async {
 		l.synced = l.next()
 	}
 }
@@ -267,16 +275,25 @@ func (p *disk) dumped() {
 		p.later(min(p.latency(), walStall), func() {
 			p.busy, p.dump = false, dump{}
 			p.label, p.labelled, p.clean = ring.Store(p.h.w.bytes(16)), p.kernel, false
-			p.h.setStore(p.label, false)
+			p.report()
 			p.next()
 		})
 	})
 }
 
+// report says that the log has all records.
+func (p *disk) report() {
+	if p.async {
+		p.h.setAsync(false)
+	} else {
+		p.h.setStore(p.label, false)
+	}
+}
+
 // setWanted follows session.durability, which an operator may change.
-func (p *disk) setWanted(on bool) {
-	if p.unwanted == on {
-		p.unwanted = !on
+func (p *disk) setWanted(on, async bool) {
+	if p.unwanted == on || on && p.wantsAsync != async {
+		p.unwanted, p.wantsAsync = !on, async || !on && p.wantsAsync
 		p.later(0, p.follow)
 	}
 }
@@ -287,6 +304,14 @@ func (p *disk) follow() {
 		p.later(ms, p.follow)
 	case p.wal != nil && p.unwanted:
 		p.fail()
+	case p.wal != nil && p.async != p.wantsAsync:
+		p.wal.add(p.pending, p.h)
+		p.pending, p.wal.synced, p.async = nil, p.wal.next(), p.wantsAsync
+		if !p.dump.rebuild {
+			p.label = ring.Store(p.h.w.bytes(16))
+			p.report()
+			p.h.synced(p.upto)
+		}
 	default:
 		p.rebuild()
 	}
@@ -307,6 +332,9 @@ func (p *disk) rebuild() {
 		return
 	}
 	p.h.node.BeginDump()
+	if p.async != p.wantsAsync {
+		p.async, p.label = p.wantsAsync, ring.Store{}
+	}
 	p.wal, p.open, p.pending, p.busy, p.dump = &wal{}, true, nil, false, dump{on: true, rebuild: true, begun: true}
 	p.next()
 }
@@ -318,8 +346,11 @@ func (p *disk) fail() {
 	if !stuck {
 		p.label = ring.Store{}
 	}
+	if !stuck && p.async {
+		p.erase()
+	}
 	p.h.w.logf("m%d has no disk (doubt %v)", p.h.idx, stuck)
-	p.h.setStore(ring.Store{}, stuck)
+	p.h.setStore(ring.Store{}, stuck && !p.async)
 	p.later(p.h.w.between(500*ms, 2*sc), p.rebuild)
 }
 
@@ -385,12 +416,12 @@ func (p *disk) checkLog() {
 }
 
 func (p *disk) keepBackup() {
-	p.backups = append(p.backups, backup{p.log.clone(), p.label, p.labelled, p.kernel})
+	p.backups = append(p.backups, backup{p.log.clone(), p.label, p.labelled, p.kernel, p.async})
 }
 
 // restore replaces the disk by an earlier state of it.
 func (p *disk) restore(b backup) {
-	p.log, p.label, p.labelled, p.clean = b.log.clone(), b.label, b.labelled, false
+	p.log, p.label, p.labelled, p.clean, p.async = b.log.clone(), b.label, b.labelled, false, b.async
 	if p.kernel != b.kernel {
 		p.labelled = -1
 	}
@@ -443,6 +474,12 @@ func (h *host) setStore(id ring.Store, doubt bool) {
 	h.gate.doubt = doubt && id == (ring.Store{})
 	h.node.SetStore(id, h.gate.doubt)
 	h.gate.closed = id != (ring.Store{}) || h.gate.doubt
+	h.release()
+}
+
+func (h *host) setAsync(isClean bool) {
+	h.node.SetAsync(isClean)
+	h.gate.closed, h.gate.doubt = false, false
 	h.release()
 }
 

@@ -37,6 +37,9 @@ func (w *world) faults() {
 	if w.disk {
 		quiet = append(quiet, blackout, blackout, fillDisk, fillDisk, slowDisk)
 	}
+	if w.async {
+		quiet = append(quiet, fillDisk, slowDisk)
+	}
 	if w.backend {
 		quiet = append(quiet, stopStore, slowStore, slowStore)
 	}
@@ -115,7 +118,7 @@ func crashTwo(w *world, h *host, d int64) {
 }
 
 // power reports whether the whole machine fails. Without disks that makes no difference.
-func (w *world) power() bool { return w.disk && w.chance(0.4) }
+func (w *world) power() bool { return (w.disk || w.async) && w.chance(0.4) }
 
 // blackout ends all members at once, or most.
 func blackout(w *world, _ *host, d int64) {
@@ -200,7 +203,7 @@ func setClock(w *world, h *host, d int64) {
 	if w.wrongClocks {
 		w.clocks.jump()
 	}
-	if w.wrongClocks || w.longAbsence || w.backend || w.disk {
+	if w.wrongClocks || w.longAbsence || w.backend || w.disk || w.async {
 		return // ids and deadlines there depend on most clocks being right
 	}
 	w.count("clock m%d for %v", h.idx, d)

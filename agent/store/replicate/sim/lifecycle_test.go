@@ -163,7 +163,7 @@ func (w *world) beginAbsence() {
 		isolate(w, h, h.awayUntil-w.now)
 		return
 	}
-	if w.disk && w.chance(0.5) && w.mayLose(false, h) {
+	if h.disk != nil && w.chance(0.5) && w.mayLose(false, h) {
 		h.crash(false) // and returns with the records on its disk
 		w.count("absence m%d for %v", h.idx, h.awayUntil-w.now)
 		return

@@ -27,6 +27,16 @@ type mutation struct {
 type edit struct{ file, old, new string }
 
 var mutations = []mutation{
+	{"an old disk counts like any other (S12)", "TestSim_restoredDisk", "", []edit{{"ring/leader/restart.go",
+		"return loaded != 0 && loaded <", "return loaded == 0 && loaded >"}}},
+	{"an old disk hands off what it has served alone (S12)", "TestSim_restoredDisk", "", []edit{{"store/replicate/restart/restart.go",
+		"r.store.DropLoadedHints()", ""}}},
+	{"former copies are not merged (S11)", "TestSim_allMembersCrash", "", []edit{{"store/replicate/restart/former.go",
+		"r.store.HintSlot(h, x.until)", ""}}},
+	{"a slot with an heir waits for its holders (S11)", "TestSim_allMembersCrash", "", []edit{{"ring/leader/restart.go",
+		"return heir != nil && !heir.OldDisk", "return heir != nil && heir.OldDisk"}}},
+	{"keys stay blind while their holders are late (S9)", "TestSim_lateMember", "", []edit{{"store/replicate/run/env.go",
+		" && !ws.judge.HasLateHolders(h)", ""}}},
 	{"commands go by the machine's clock (C1)", "clocks", "", []edit{{"store/replicate/run/env.go",
 		"Wall: now.Wall,", "Wall: now.Wall - ws.store.(*replica.Store).Clock.Offset().Milliseconds(),"}, {"store/replicate/run/env.go",
 		"import (", "import (\n\"github.com/rondel-project/rondel/agent/store/replicate/replica\""}}},

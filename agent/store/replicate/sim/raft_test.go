@@ -154,6 +154,10 @@ func (w *world) changeSettings() {
 	if w.disk && w.chance(0.5) {
 		s.Disk = !s.Disk
 	}
+	if w.async && w.chance(0.5) {
+		to := w.rng.IntN(3)
+		s.Disk, s.Async = to == 0, to == 1
+	}
 	w.raft.ask(leader.Set{From: w.raft.table.Settings, To: s})
 	if d := w.between(sc, 4*sc); w.now+d < int64(w.length) {
 		w.at(d, -1, w.changeSettings)
@@ -249,7 +253,7 @@ func newTerm(h *host, number uint64) *term {
 		Params: w.leaderParams(), Self: h.id, Term: number, Elected: time.Duration(h.mono()), Table: w.raft.table, Sick: w.raft.sick,
 		Cluster: leader.Cluster{
 			Expect: w.first(), ID: [16]byte{1, 2, 3}, Keys: []ring.Key{w.load.key},
-			Settings: ring.Settings{Replicas: w.replicas, Refuse: w.refuse, MinCopies: w.minCopies(), ReapAfter: w.reapAfter, StallTimeout: w.stallTimeout(), Disk: w.disk, Backend: w.backendID(), AlwaysLoad: w.alwaysLoad},
+			Settings: ring.Settings{Replicas: w.replicas, Refuse: w.refuse, MinCopies: w.minCopies(), ReapAfter: w.reapAfter, StallTimeout: w.stallTimeout(), Disk: w.disk, Async: w.async, Backend: w.backendID(), AlwaysLoad: w.alwaysLoad},
 		},
 	})
 	l.updateView()

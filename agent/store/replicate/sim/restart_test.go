@@ -135,8 +135,9 @@ func (o *outage) read(c *cart) bool {
 	}
 	if !slices.Contains(c.values, value) {
 		// If its last holders are not back within a minute, a key reads as missing, and a cart that was served
-		// outside its set, or by a member that ran longer, as its other holders have it.
-		if (value == "" && c.id.IsKey() || c.apart) && !o.refuse && o.heldByAbsent && o.isOverdue() {
+		// outside its set, or by a member that ran longer, as its other holders have it. With async logs,
+		// any cart then reads as the others have it (S11).
+		if (value == "" && c.id.IsKey() || c.apart || o.async) && !o.refuse && o.heldByAbsent && o.isOverdue() {
 			return false
 		}
 		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)
@@ -261,7 +262,7 @@ func (o *outage) play() {
 		if !o.disk || logsMayLag {
 			up = up[:1+o.rng.IntN(len(up))]
 		}
-		if !o.disk && logsMayLag && o.chance(0.3) {
+		if !o.disk && !o.async && logsMayLag && o.chance(0.3) {
 			o.killInTurn(up)
 		} else {
 			o.stopTogether(up)
@@ -309,11 +310,12 @@ func TestSim_allMembersRestart(t *testing.T) {
 	t.Parallel()
 	for n := *seed; n < *seed+uint64(max(*seeds/restartShare, 1)); n++ {
 		s := scenario{
-			seed: n, members: []int{1, 2, 3, 3, 5}[n%5], disk: n%7 == 0,
+			seed: n, members: []int{1, 2, 3, 3, 5}[n%5], disk: n%7 == 0, async: n%7 > 3,
 			replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: 10 * time.Minute,
 		}
 		s.refuse = n%3 == 0 && s.members > 1
 		o := &outage{world: newWorld(s)}
+		o.check.merges = s.async
 		for _, h := range o.hosts {
 			h.wallOff = 0 // ids are minted by the true time
 		}

@@ -46,6 +46,7 @@ type scenario struct {
 	longAbsence     bool          // one member is away for longer than tombstones are kept (E2)
 	shortQueues     bool          // queues have low bounds
 	disk            bool          // durability = "disk"
+	async           bool          // durability = "async"
 	settingsChange  bool          // an operator changes the cluster's settings
 	marginChanges   bool          // an operator changes session.expiry_margin
 	claims          bool          // clients rename keys between slots, so writes may wait for the claim of a failed agent
@@ -75,6 +76,8 @@ func (s scenario) String() string {
 		mode += ", disk with fsync everysec"
 	case s.disk:
 		mode += ", disk"
+	case s.async:
+		mode += ", async"
 	case s.alwaysLoad:
 		mode += ", store without cache"
 	case s.backend:
@@ -164,8 +167,8 @@ func newWorld(s scenario) *world {
 			w: w, idx: i, id: member.IDFromBytes([16]byte(w.bytes(16))), name: fmt.Sprint("m", i), addr: fmt.Sprint("10.0.0.", i+1),
 			rate: 1 + (2*w.rng.Float64()-1)*0.01, offset: w.between(sc, 1000*sc), wallOff: w.between(-maxWallOff, maxWallOff),
 		}
-		if s.disk {
-			h.disk = &disk{h: h}
+		if s.disk || s.async {
+			h.disk = &disk{h: h, async: s.async, wantsAsync: s.async}
 		}
 		w.hosts = append(w.hosts, h)
 		w.byID[h.id] = i
@@ -292,7 +295,7 @@ func (h *host) awake() bool { return h.up && h.paused <= h.w.now }
 func (h *host) start() {
 	w := h.w
 	h.up, h.ending, h.leaving, h.boot = true, false, false, member.Boot(w.bytes(16))
-	h.granted, h.reads, h.writes, h.gate = 0, 0, 0, fsyncGate{closed: h.disk != nil}
+	h.granted, h.reads, h.writes, h.gate = 0, 0, 0, fsyncGate{closed: h.disk != nil && !h.disk.async}
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
 	h.gossip.init(h)
 	h.startClock()
@@ -361,7 +364,7 @@ func (h *host) step(f func(replica.Time, *replica.Out)) {
 	if h.disk != nil {
 		h.writeLog()
 		if h.out.Table != nil {
-			h.disk.setWanted(t.Settings.Disk)
+			h.disk.setWanted(t.Settings.HasLogs(), t.Settings.Async)
 		}
 	}
 	for _, s := range h.out.Sends {

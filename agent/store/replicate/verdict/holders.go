@@ -21,6 +21,9 @@ func (j *Judge) OnTable(old *ring.Table) {
 // mayServeBlind reports whether a member without a replica of a slot may serve its keys (S9).
 func (j *Judge) mayServeBlind(h ring.Slot) bool { return !j.view.Refuses() && j.hasWaitedFor(h) }
 
+// HasLateHolders implements run.Judge.
+func (j *Judge) HasLateHolders(h ring.Slot) bool { return j.restart.HasLateHolders(h) }
+
 // hasWaitedFor reports whether this member may create sessions without a slot's holders. A stand-in waits for silent
 // ones as long as these wait before they serve alone, so that a short outage splits nothing.
 func (j *Judge) hasWaitedFor(h ring.Slot) bool {

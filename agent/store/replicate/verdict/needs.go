@@ -42,6 +42,8 @@ type Fetches interface {
 type Restart interface {
 	// AwaitsKeys reports whether the keys of a slot wait for a member that may have saved them (S10).
 	AwaitsKeys(ring.Slot) bool
+	// HasLateHolders reports whether that wait is over, and the slot's other holders still seem to be stopped (S9).
+	HasLateHolders(ring.Slot) bool
 	// WouldHave reports whether this member would have a session if it existed (S7, S8).
 	WouldHave(ring.Slot, session.ID) bool
 	// KnowsMissing is WouldHave for a whole slot, as far as the dates of ids do not matter.

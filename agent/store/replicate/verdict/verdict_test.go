@@ -21,6 +21,7 @@ type situation struct {
 }
 
 func (s situation) AwaitsKeys(ring.Slot) bool            { return s.awaitsKeys }
+func (situation) HasLateHolders(ring.Slot) bool          { return false }
 func (s situation) WouldHave(ring.Slot, session.ID) bool { return s.wouldHave }
 func (situation) KnowsMissing(ring.Slot, bool) bool      { return false }
 func (situation) AreDue() bool                           { return false }

@@ -1,0 +1,132 @@
+package agent_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/datadir"
+)
+
+// eachKey sends a command for 40 keys, and checks the replies.
+func eachKey(t *testing.T, c *agenttest.Cluster, agent, command, want string) {
+	t.Helper()
+	p := dialPort(t, c, agent)
+	for i := range 40 {
+		p.want(fmt.Sprintf(command, i), want)
+	}
+}
+
+func TestAsync_survivesACrashOfAll(t *testing.T) {
+	for _, members := range []int{1, 3, 5} {
+		t.Run(fmt.Sprint(members), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, members, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability(config.Async))
+				eachKey(t, c, "m1", "SET login%d ann", "OK")
+				eachKey(t, c, "m1", "SET logout%d ann", "OK")
+				eachKey(t, c, "m1", "DEL logout%d", "1")
+				names := c.Names()
+				for _, name := range names {
+					c.Crash(name)
+				}
+				time.Sleep(5 * time.Hour) // longer than tombstones are kept
+				for _, name := range names[:max(members-1, 1)] {
+					c.Restart(name, true)
+				}
+				time.Sleep(10 * time.Second)
+				eachKey(t, c, "m1", "GET login%d", "ann")
+				eachKey(t, c, "m1", "EXISTS logout%d", "0")
+				for _, m := range c.Members() {
+					if lost := m.Sessions.Figures().LostSlots; lost > 0 {
+						t.Errorf("%s reports %d lost slots", m.Name, lost)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestReboot_lateAgentUndoesNothing(t *testing.T) {
+	for durability, meanwhile := range map[config.Durability]string{config.Async: "1", config.Memory: "0"} {
+		t.Run(string(durability), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability(durability))
+				for _, name := range []string{"kept", "changed", "deletedEarly", "deletedLate"} {
+					eachKey(t, c, "m1", "SET "+name+"%d old", "OK")
+				}
+				c.Stop("m1")
+				time.Sleep(10 * time.Second)
+				c.Stop("m2")
+				time.Sleep(10 * time.Second)
+				eachKey(t, c, "m3", "DEL deletedEarly%d", "1")
+				c.Stop("m3")
+				c.Restart("m1", true)
+				c.Restart("m2", true)
+				time.Sleep(61 * time.Second)
+				eachKey(t, c, "m1", "EXISTS kept%d", meanwhile)
+				eachKey(t, c, "m1", "SET changed%d new", "OK")
+				eachKey(t, c, "m2", "DEL deletedLate%d", meanwhile)
+				time.Sleep(3 * time.Minute)
+				c.Restart("m3", true)
+				c.WaitHealthy(time.Minute)
+				eachKey(t, c, "m3", "GET kept%d", "old")
+				eachKey(t, c, "m3", "GET changed%d", "new")
+				eachKey(t, c, "m3", "EXISTS deletedEarly%d deletedLate%[1]d", "0")
+			})
+		})
+	}
+}
+
+func TestRestoredDisk_bringsBackNoDeletedKey(t *testing.T) {
+	for _, durability := range []config.Durability{config.Async, config.Disk} {
+		t.Run(string(durability), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				dir, backup := t.TempDir(), t.TempDir()
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), withRedisPort(nil), withDurability(durability))
+				eachKey(t, c, "m1", "SET login%d ann", "OK")
+				eachKey(t, c, "m1", "SET logout%d ann", "OK")
+				time.Sleep(2500 * time.Millisecond)
+				restored := filepath.Join(dir, c.Leader())
+				if err := os.CopyFS(backup, os.DirFS(restored)); err != nil {
+					t.Fatal(err)
+				}
+				eachKey(t, c, "m1", "DEL logout%d", "1")
+				time.Sleep(2 * time.Minute)
+				names := c.Names()
+				for _, name := range names {
+					c.Crash(name)
+				}
+				time.Sleep(5 * time.Second)
+				if err := errors.Join(os.RemoveAll(restored), os.Rename(backup, restored)); err != nil {
+					t.Fatal(err)
+				}
+				for _, name := range names {
+					c.Restart(name, true)
+				}
+				c.WaitHealthy(time.Minute)
+				eachKey(t, c, "m2", "GET login%d", "ann")
+				eachKey(t, c, "m2", "EXISTS logout%d", "0")
+				awaitWarning(c, "Started from an old disk")
+			})
+		})
+	}
+}
+
+func TestAsync_agentThatSavesNothingWritesNoLog(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		dir := t.TempDir()
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), withRedisPort(nil), withDurability(config.Async))
+		c.Add(func(cfg *config.Runtime) { cfg.Session.SaveOnStop, cfg.Cluster.Durability = false, config.Memory })
+		c.WaitHealthy(time.Minute)
+		for name, want := range map[string]int{"m3": 1, "m4": 0} {
+			if logs, _ := filepath.Glob(filepath.Join(dir, name, datadir.Sessions, "log-*")); len(logs) != want {
+				t.Errorf("%s has the logs %v", name, logs)
+			}
+		}
+	})
+}

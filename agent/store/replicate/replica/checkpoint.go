@@ -1,0 +1,46 @@
+package replica
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+)
+
+// checkpointEvery is well below the time that a deletion takes to settle. So the last checkpoint of a member's latest
+// log is later than all settled deletions, and that of an old disk is not (S12).
+const checkpointEvery = 5 * time.Second
+
+// checkpoint is a log record that says until when the log has the member's changes.
+type checkpoint struct {
+	stamp   uint64 // below all that the member gives to later writes
+	settled uint64 // Absence.Settled at that time
+	at      int64
+	loaded  uint64 // the last stamp in the log that this process has loaded
+}
+
+// LoadedCheckpoint returns the stamp until which the loaded log has the changes of an earlier process; 0: it has none.
+func (s *Store) LoadedCheckpoint() uint64 { return s.checkpoint.loaded }
+
+// TickCheckpoint logs a checkpoint if one is due. A process that no table names logs no later one, since the leader has
+// not judged its disk yet.
+func (s *Store) TickCheckpoint() {
+	c := &s.checkpoint
+	isDue := c.at == 0 || s.view.now.Since(c.at) >= checkpointEvery || c.settled != s.Absence.settled
+	if isDue && s.view.IsNamed() && s.view.table.Speaks(member.Protocol7) {
+		c.stamp, c.settled, c.at = max(s.LeastStamp(), s.Absence.settled), s.Absence.settled, s.view.now.Mono
+		s.logCheckpoint()
+	}
+}
+
+func (s *Store) logCheckpoint() {
+	if c := &s.checkpoint; s.Journal.on && c.stamp != 0 {
+		s.step.out.Log = binary.AppendUvarint(binary.AppendUvarint(s.appendRecord(logCheckpoint, 0), c.stamp), c.settled)
+	}
+}
+
+func (s *Store) loadCheckpoint(stamp, settled uint64) {
+	s.checkpoint = checkpoint{stamp: stamp, settled: settled, loaded: stamp}
+	s.Absence.settled = max(s.Absence.settled, settled)
+	s.Clock.See(settled)
+}

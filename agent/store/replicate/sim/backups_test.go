@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// V23: a disk from a backup brings back nothing that the others have deleted and forgotten. An only copy is served.
+func TestSim_restoredDisk(t *testing.T) { eachSeed(t, 6, restoredDisk) }
+
+// newShop returns a cluster with some carts.
+func newShop(s scenario) *outage {
+	s.syncSlots, s.downMax, s.reapAfter = ring.Slots, time.Hour, 10*time.Minute
+	o := &outage{world: newWorld(s)}
+	o.check.merges = s.async
+	for _, h := range o.hosts {
+		h.wallOff = 0 // ids are minted by the true time
+	}
+	o.run(5 * sc)
+	for i := range 16 {
+		o.visit(i%4 != 0)
+	}
+	return o
+}
+
+// boot starts a member with the table on its disk.
+func (o *outage) boot(h *host) {
+	h.start()
+	h.step(func(t replica.Time, out *replica.Out) { h.node.Adopt(t, h.cached, out) })
+}
+
+// checkCarts lets the cluster come to rest, and reads all carts.
+func (o *outage) checkCarts() *world {
+	if bad := o.rest(); bad != "" && !o.check.over() {
+		o.check.fail("V8: %s", bad)
+	}
+	for _, c := range o.carts {
+		if !o.check.over() && !o.read(c) {
+			o.check.fail("V12: a cart cannot be read after all members have returned")
+		}
+	}
+	return o.world
+}
+
+func restoredDisk(seed uint64) *world {
+	o := newShop(scenario{seed: seed, members: []int{3, 3, 5}[seed%3], disk: seed%2 == 0, async: seed%2 == 1, refuse: seed%5 == 0, replicas: 2})
+	restored := o.hosts[o.rng.IntN(o.members)]
+	o.run(o.now + o.between(2*sc, 20*sc))
+	restored.disk.keepBackup()
+	backup, table := restored.disk.backups[0], restored.cached
+	o.shop()
+	deleted := o.carts[1]
+	for !o.write(deleted, true) && !o.check.over() {
+		o.run(o.now + sc)
+	}
+	o.run(o.now + 60*sc)
+
+	down := []*host{restored}
+	for _, h := range o.hosts {
+		if h != restored && seed%8 > 1 {
+			down = append(down, h)
+		}
+	}
+	for _, h := range down {
+		h.crash(o.chance(0.5))
+	}
+	restored.disk.restore(backup)
+	restored.cached = table
+	if len(down) > 1 && o.chance(0.5) { // it serves alone, and a user of the deleted key comes
+		o.boot(restored)
+		o.run(o.now + 6*sc)
+		o.do(&session.Request{Kind: session.Run, ID: deleted.id, Commands: [][][]byte{{[]byte("SET"), []byte("key"), []byte("0"), []byte("XX")}}})
+	}
+	for _, i := range o.rng.Perm(len(down)) {
+		if !down[i].up {
+			o.boot(down[i])
+			o.run(o.now + o.between(0, 3*sc))
+		}
+	}
+	return o.checkCarts()
+}

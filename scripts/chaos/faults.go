@@ -19,7 +19,7 @@ type mode struct {
 
 func modes() []mode {
 	return []mode{
-		{"serve", "serve", "memory"},
+		{"serve", "serve", "async"},
 		{"refuse", "refuse", "memory"},
 		{"disk", "serve", "disk"},
 	}

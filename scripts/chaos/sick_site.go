@@ -56,7 +56,7 @@ func (s *site) start(ctx context.Context, bin, dir string, disk bool) (err error
 	if s.net, err = newNetwork(3, false); err != nil {
 		return err
 	}
-	secret, durability := base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), "memory"
+	secret, durability := base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), "async"
 	if disk {
 		durability = "disk"
 	}

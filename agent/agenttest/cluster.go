@@ -251,7 +251,9 @@ func (c *Cluster) SetClock(name string, ahead time.Duration) { c.clocks.Store(na
 
 func (c *Cluster) config(m *Member) config.Runtime {
 	cfg := defaults(c.t, m.Name)
-	cfg.Node.DataDir = m.dir
+	if cfg.Node.DataDir = m.dir; m.dir == "" { // as with -dev
+		cfg.Cluster.Durability = config.Memory
+	}
 	n := &cfg.Network
 	n.Bind, n.Advertise, n.Client = m.Addr, m.Addr, m.Addr
 	n.HTTP, n.Gossip, n.RPC = netip.AddrPortFrom(m.Addr, httpPort), netip.AddrPortFrom(m.Addr, gossipPort), netip.AddrPortFrom(m.Addr, rpcPort)

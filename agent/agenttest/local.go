@@ -30,7 +30,7 @@ func Start(t testing.TB, name string, expect int, others []*Local, configure ...
 	// On a machine that is busy with other tests, members pause for longer than the profiles
 	// lan and local tolerate.
 	cfg := defaults(t, name, config.Setting{Option: "profile", Value: "wan"})
-	cfg.Node.DataDir = "" // in memory
+	cfg.Node.DataDir, cfg.Cluster.Durability = "", config.Memory
 	any := netip.AddrPortFrom(OwnLoopback(), 0)
 	n := &cfg.Network
 	n.Bind, n.Advertise, n.Client, n.HTTP, n.Gossip, n.RPC = any.Addr(), any.Addr(), any.Addr(), any, any, any

@@ -70,7 +70,7 @@ func TestAdvice_waitsForAMinute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, append(tc.opts, agenttest.OnDisk(t.TempDir()))...)
+				c := agenttest.NewCluster(t, 3, append(tc.opts, agenttest.OnDisk(t.TempDir()), inMemory)...)
 				tc.lose(c)
 				if text := awaitAdvice(t, c, c.Member("m1"), 59*time.Second); !strings.Contains(text, tc.want) || strings.Contains(text, "users get errors") {
 					t.Errorf("%s, want %q", text, tc.want)
@@ -92,7 +92,7 @@ func TestAdvice_namesAWrongSecretOnce(t *testing.T) {
 	for _, mode := range []config.Partition{config.Serve, config.Refuse} {
 		t.Run(string(mode), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.OnPartition = mode }))
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory, agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.OnPartition = mode }))
 				c.Stop("m3")
 				m := c.Restart("m3", true, func(cfg *config.Runtime) { cfg.Join.Secrets = []secret.Secret{secret.New()} })
 				time.Sleep(70 * time.Second)
@@ -137,7 +137,7 @@ func TestAdvice_countsTheRealLoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, tc.members, agenttest.Expect(tc.members), agenttest.OnDisk(t.TempDir()),
+				c := agenttest.NewCluster(t, tc.members, agenttest.Expect(tc.members), agenttest.OnDisk(t.TempDir()), inMemory,
 					agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = tc.durability }))
 				names, all := c.Names(), logins{}
 				if tc.members == 2 && c.Leader() == names[0] { // the only voter is lost
@@ -223,7 +223,7 @@ func TestAdvice_visitorsLearnThatSessionsAreUnavailable(t *testing.T) {
 // returnWithoutTheLast stops three agents in turn, and starts two of them. It returns the first.
 func returnWithoutTheLast(t *testing.T) *agenttest.Member {
 	t.Helper()
-	c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+	c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 	logins{}.add(t, c.Members()...)
 	for _, name := range c.Names() {
 		c.Stop(name)

@@ -37,7 +37,7 @@ func TestLoss_followsTheRunningCopies(t *testing.T) {
 
 func TestLoss_ofTheMemberThatStoppedLast(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 		for _, name := range []string{"m1", "m2", "m3"} {
 			c.Stop(name)
 			time.Sleep(3 * time.Second)

@@ -84,6 +84,9 @@ func withDurability(d config.Durability) agenttest.Option {
 	})
 }
 
+// inMemory is for the tests of what agents without a log save and lose.
+var inMemory = withDurability(config.Memory)
+
 // Visitors use all agents while these stop and start.
 func TestReboot_logsNobodyOut(t *testing.T) {
 	for name, tc := range map[string]struct {
@@ -151,7 +154,7 @@ func TestReboot_logsNobodyOut(t *testing.T) {
 
 func TestReboot_healthNamesTheAwaitedForAMinute(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory, withRedisPort(nil))
 		dialPort(t, c, "m1").want("SET old ann", "OK")
 		for _, name := range c.Names() {
 			c.Stop(name)
@@ -185,7 +188,7 @@ func TestReboot_healthNamesTheAwaitedForAMinute(t *testing.T) {
 // Members that keep running wait too, but only for the keys that none of them holds.
 func TestReboot_ofAllHoldersOfSomeSlots(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), inMemory, withRedisPort(nil))
 		ctx, cancel := context.WithCancel(t.Context())
 		var visiting sync.WaitGroup
 		defer visiting.Wait()
@@ -235,7 +238,7 @@ func TestReboot_withAMemberThatHasCrashed(t *testing.T) {
 
 func TestReboot_survivorOfCrashesAwaitsNobody(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), inMemory, withRedisPort(nil))
 		c.Stop("m2")
 		returned := c.Restart("m2", true)
 		c.WaitHealthy(time.Minute)

@@ -76,7 +76,7 @@ func TestRestart_survivorServesAndMerges(t *testing.T) {
 	for _, how := range []string{"2 stop memory", "3 stop disk", "3 kill memory", "2 kill disk"} {
 		t.Run(how, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, int(how[0]-'0'), agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) {
+				c := agenttest.NewCluster(t, int(how[0]-'0'), agenttest.OnDisk(t.TempDir()), inMemory, agenttest.Configure(func(_ string, cfg *config.Runtime) {
 					cfg.Cluster.Durability = config.Durability(strings.Fields(how)[2])
 				}))
 				all, last := logins{}.add(t, c.Members()...), c.Other(c.Leader()).Name
@@ -120,7 +120,7 @@ func TestRestart_survivorServesAndMerges(t *testing.T) {
 // The member that stopped last returns last, when the others have given up waiting, and after ring.stall_timeout.
 func TestRestart_oneAfterTheOther(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 		all, names := logins{}.add(t, c.Members()...), c.Names()
 		for _, name := range names {
 			all.change(t, c.Member(name))
@@ -144,7 +144,7 @@ func TestRestart_oneAfterTheOther(t *testing.T) {
 // Any key may be in the file of the member that stopped last.
 func TestRestart_redisPortServesNewVisitorsIfTheLastStaysAway(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory, withRedisPort(nil))
 		names := c.Names()
 		dialPort(t, c, names[0]).want("SET old ann; SET ended bob", "OK; OK")
 		for _, name := range names {
@@ -173,7 +173,7 @@ func TestRestart_allAtOnce(t *testing.T) {
 	for _, mode := range []config.Partition{config.Serve, config.Refuse} {
 		t.Run(string(mode), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.OnPartition = mode }))
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory, agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.OnPartition = mode }))
 				all := logins{}.add(t, c.Members()...)
 				stopAtOnce(t, c, c.Names()...)
 				m := c.Restart("m2", true)
@@ -198,7 +198,7 @@ func TestRestart_outdatedFile(t *testing.T) {
 	for _, names := range [][]string{nil, {datadir.Saved}, {datadir.Saved, datadir.Table}} {
 		t.Run(strconv.Itoa(len(names)), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 1, agenttest.OnDisk(t.TempDir()))
+				c := agenttest.NewCluster(t, 1, agenttest.OnDisk(t.TempDir()), inMemory)
 				all, dir := logins{}.add(t, c.Members()...), c.Member("m1").Cluster.Config().Node.DataDir
 				c.Stop("m1")
 				backup := t.TempDir()
@@ -227,7 +227,7 @@ func TestRestart_outdatedFile(t *testing.T) {
 func TestRestart_savesNothing(t *testing.T) {
 	option := agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Session.SaveOnStop = false })
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(t.TempDir()), option)
+		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(t.TempDir()), inMemory, option)
 		m := c.Member("m1")
 		logins{}.add(t, m)
 		c.Stop("m1")
@@ -240,7 +240,7 @@ func TestRestart_savesNothing(t *testing.T) {
 func TestRestart_healthWarnsIfNothingIsSaved(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		option := agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Session.SaveOnStop = false })
-		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()), option)
+		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()), inMemory, option)
 		m := c.Member(c.Leader())
 		c.Crash(c.Other(m.Name).Name)
 		c.Await("health warns of a restart", time.Minute, func() bool {

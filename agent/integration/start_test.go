@@ -53,7 +53,7 @@ func TestStart_settingsOfTheClusterCount(t *testing.T) {
 func TestStart_oneAgentPerDataDirectory(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		dir := t.TempDir()
-		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(dir))
+		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(dir), inMemory)
 		_, err := c.TryStart("m2", func(cfg *config.Runtime) { cfg.Node.DataDir = filepath.Join(dir, "m1") })
 		if err == nil || !strings.Contains(err.Error(), "in use") {
 			t.Errorf("a second agent on one data directory: %v", err)
@@ -64,7 +64,7 @@ func TestStart_oneAgentPerDataDirectory(t *testing.T) {
 
 func TestStart_keepsItsPlace(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 		names := func() (out []string) {
 			for _, m := range c.Other().Ring().Members {
 				out = append(out, m.Name)
@@ -95,7 +95,7 @@ func TestStart_atAnotherAddress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 				time.Sleep(time.Second) // a member that got the first table late may count as slow for a while
 				c.WaitHealthy(time.Minute)
 				end(c, "m3")

@@ -190,7 +190,7 @@ func TestHealth_namesASettingThatOnlyTheFilesHave(t *testing.T) {
 		c.Restart("m2", true, func(cfg *config.Runtime) {
 			cfg.Cluster.Durability, cfg.Origins = config.Disk, config.Origins{"session.durability": {Source: "site.hcl"}}
 		})
-		awaitWarning(c, "run `rondel operator set session.durability=disk`, or write memory there (at m2)")
+		awaitWarning(c, "run `rondel operator set session.durability=disk`, or write async there (at m2)")
 	})
 }
 

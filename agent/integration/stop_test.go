@@ -21,7 +21,7 @@ func TestStop_failsNoRequest(t *testing.T) {
 	for _, who := range []string{"leader", "follower"} {
 		t.Run(who, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 				name := c.Leader()
 				if who == "follower" {
 					name = c.Other(name).Name
@@ -50,7 +50,7 @@ func TestLeave_isGoneForGood(t *testing.T) {
 		t.Run(who, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				dir := t.TempDir()
-				c := agenttest.NewCluster(t, 4, agenttest.OnDisk(dir))
+				c := agenttest.NewCluster(t, 4, agenttest.OnDisk(dir), inMemory)
 				name := c.Leader()
 				if who == "follower" {
 					name = c.Other(name).Name
@@ -268,7 +268,7 @@ func TestForceLeave_prune(t *testing.T) {
 // operator can still force it to leave.
 func TestForceLeave_lostWhileAllWereStopped(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 4, agenttest.OnDisk(t.TempDir()))
+		c := agenttest.NewCluster(t, 4, agenttest.OnDisk(t.TempDir()), inMemory)
 		names := []string{"m1", "m2", "m3", "m4"}
 		for _, name := range names {
 			c.Crash(name)
@@ -291,7 +291,7 @@ func TestStop_allAndStartAgain(t *testing.T) {
 	for _, order := range [][]string{{"m3", "m2", "m1"}, {"m2", "m3", "m1"}} {
 		t.Run(strings.Join(order, " "), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), inMemory)
 				before := c.Member("m1").Ring().Epoch
 				for _, name := range []string{"m1", "m2", "m3"} {
 					c.Stop(name)
@@ -312,7 +312,7 @@ func TestStop_allAndStartAgain(t *testing.T) {
 
 func TestStop_twoMembers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()))
+		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()), inMemory)
 		for _, name := range []string{"m1", "m2"} {
 			w := ownedBy(t, c, name)
 			w.write(time.Second)

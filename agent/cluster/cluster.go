@@ -36,6 +36,7 @@ type Sessions interface {
 	AwaitedSlots() int
 	OlderCopies() ring.SlotSet
 	Awaited() (members []member.Number, left time.Duration) // whose saved sessions this process waits for
+	Missed() []string                                       // those for which it has waited in vain
 	Requests() <-chan ring.Message                          // to the leader
 	Control(ring.Message)                                   // takes a message of the leader
 	Adopt(*ring.Table)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,9 +33,7 @@ func TestAsync_survivesACrashOfAll(t *testing.T) {
 				eachKey(t, c, "m1", "SET logout%d ann", "OK")
 				eachKey(t, c, "m1", "DEL logout%d", "1")
 				names := c.Names()
-				for _, name := range names {
-					c.Crash(name)
-				}
+				crashAll(c)
 				time.Sleep(5 * time.Hour) // longer than tombstones are kept
 				for _, name := range names[:max(members-1, 1)] {
 					c.Restart(name, true)
@@ -72,6 +72,9 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 				eachKey(t, c, "m1", "SET changed%d new", "OK")
 				eachKey(t, c, "m2", "DEL deletedLate%d", meanwhile)
 				time.Sleep(3 * time.Minute)
+				if advice := c.Member("m1").Cluster.ForceLeaveAdvice([]string{"m3"}); advice == "" || strings.Contains(advice, "loses no") {
+					t.Errorf("health advises %q", advice)
+				}
 				c.Restart("m3", true)
 				c.WaitHealthy(time.Minute)
 				eachKey(t, c, "m3", "GET kept%d", "old")
@@ -82,36 +85,103 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 	}
 }
 
-func TestRestoredDisk_bringsBackNoDeletedKey(t *testing.T) {
-	for _, durability := range []config.Durability{config.Async, config.Disk} {
-		t.Run(string(durability), func(t *testing.T) {
+// The only holder returns after the others, and after longer than tombstones are kept.
+func TestAsync_lateAgentAfterANight(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withWitness("m3"))
+		eachKey(t, c, "m1", "SET logout%d ann", "OK")
+		c.Stop("m1")
+		time.Sleep(10 * time.Second)
+		eachKey(t, c, "m2", "DEL logout%d", "1")
+		eachKey(t, c, "m2", "SET login%d ann", "OK")
+		crashAll(c)
+		time.Sleep(5 * time.Hour)
+		c.Restart("m1", true)
+		c.Restart("m3", true)
+		time.Sleep(90 * time.Second)
+		c.Restart("m2", true)
+		wantLoginsOnly(t, c)
+	})
+}
+
+func TestRestart_behindAPartitionReplacesNoLogin(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c.Unplug("m3")
+		eachKey(t, c, "m1", "SET login%d ann", "OK")
+		c.Restart("m3", true)
+		time.Sleep(70 * time.Second)
+		eachKey(t, c, "m3", "SET login%d anonymous", "OK")
+		c.Heal()
+		wantLoginsOnly(t, c)
+	})
+}
+
+func withWitness(name string) agenttest.Option {
+	return agenttest.Configure(func(n string, cfg *config.Runtime) { cfg.Node.Witness = n == name })
+}
+
+func crashAll(c *agenttest.Cluster) {
+	for _, name := range c.Names() {
+		c.Crash(name)
+	}
+	time.Sleep(5 * time.Second)
+}
+
+func wantLoginsOnly(t *testing.T, c *agenttest.Cluster) {
+	t.Helper()
+	c.WaitHealthy(time.Minute)
+	eachKey(t, c, "m2", "GET login%d", "ann")
+	eachKey(t, c, "m2", "EXISTS logout%d", "0")
+}
+
+// All agents crash, and m1 gets its disk of some time before.
+func TestRestoredDisk_undoesNothing(t *testing.T) {
+	for name, tc := range map[string]struct {
+		members int
+		age     time.Duration
+		first   []string // these start 45 s before the others, and have visitors
+		option  agenttest.Option
+	}{
+		"all start together":          {3, 2 * time.Minute, nil, withDurability(config.Async)},
+		"durability disk":             {3, 2 * time.Minute, nil, withDurability(config.Disk)},
+		"it meets one without leader": {5, time.Minute, []string{"m1", "m2"}, withDurability(config.Async)},
+		"it meets only a witness":     {3, time.Minute, []string{"m1", "m3"}, withWitness("m3")},
+		"too young to be recognized":  {3, 10 * time.Second, []string{"m2", "m3"}, agenttest.Refuse()},
+	} {
+		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				dir, backup := t.TempDir(), t.TempDir()
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), withRedisPort(nil), withDurability(durability))
-				eachKey(t, c, "m1", "SET login%d ann", "OK")
-				eachKey(t, c, "m1", "SET logout%d ann", "OK")
-				time.Sleep(2500 * time.Millisecond)
-				restored := filepath.Join(dir, c.Leader())
+				c := agenttest.NewCluster(t, tc.members, agenttest.OnDisk(dir), withRedisPort(nil), tc.option)
+				eachKey(t, c, "m1", "SET logout%d ann EX 3000", "OK")
+				time.Sleep(42500 * time.Millisecond)
+				restored := filepath.Join(dir, "m1")
 				if err := os.CopyFS(backup, os.DirFS(restored)); err != nil {
 					t.Fatal(err)
 				}
 				eachKey(t, c, "m1", "DEL logout%d", "1")
-				time.Sleep(2 * time.Minute)
+				eachKey(t, c, "m1", "SET login%d ann", "OK")
+				time.Sleep(tc.age)
 				names := c.Names()
-				for _, name := range names {
-					c.Crash(name)
-				}
-				time.Sleep(5 * time.Second)
+				crashAll(c)
 				if err := errors.Join(os.RemoveAll(restored), os.Rename(backup, restored)); err != nil {
 					t.Fatal(err)
 				}
-				for _, name := range names {
+				for _, name := range tc.first {
 					c.Restart(name, true)
 				}
-				c.WaitHealthy(time.Minute)
-				eachKey(t, c, "m2", "GET login%d", "ann")
-				eachKey(t, c, "m2", "EXISTS logout%d", "0")
-				awaitWarning(c, "Started from an old disk")
+				time.Sleep(45 * time.Second)
+				if slices.Contains(tc.first, "m1") {
+					eachKey(t, c, "m1", "EXPIRE logout%d 3000", "0")
+				}
+				for _, name := range names {
+					if !slices.Contains(tc.first, name) {
+						c.Restart(name, true)
+					}
+				}
+				if wantLoginsOnly(t, c); tc.age >= time.Minute {
+					awaitWarning(c, "Started from an old disk")
+				}
 			})
 		})
 	}

@@ -49,7 +49,7 @@ func genDelta(t *rapid.T) *Delta {
 	if rapid.Bool().Draw(t, "members") {
 		d.Members = []Member{{
 			Num: 4, ID: member.ID(rapid.StringN(0, 40, 40).Draw(t, "id")), Name: rapid.String().Draw(t, "name"),
-			Addr: "a:1", Boot: genBoot(t), State: Leaving, Witness: true, Drain: rapid.Bool().Draw(t, "drain"), Placed: rapid.Bool().Draw(t, "placed"), Discards: uint32(rapid.IntRange(0, 2).Draw(t, "discards")), Weight: 9, Changed: 4,
+			Addr: "a:1", Boot: genBoot(t), State: Leaving, Witness: true, Drain: rapid.Bool().Draw(t, "drain"), Placed: rapid.Bool().Draw(t, "placed"), OldDisk: rapid.Bool().Draw(t, "old"), Discards: uint32(rapid.IntRange(0, 2).Draw(t, "discards")), Weight: 9, Changed: 4,
 			Away: time.Duration(rapid.IntRange(0, 1).Draw(t, "away")) * time.Hour,
 		}}
 		d.Order = []member.Number{4}
@@ -67,7 +67,7 @@ func genDelta(t *rapid.T) *Delta {
 	d.Slots = list(t, func(t *rapid.T) SlotChange {
 		return SlotChange{genSlot(t), SlotState{
 			Home: 1, Swap: rapid.Bool().Draw(t, "swap"), Epoch: rapid.Uint64().Draw(t, "re"), PrevEpoch: 2, Owner: 3,
-			InSync: list(t, genHolder), Learners: list(t, genHolder), Lost: rapid.Bool().Draw(t, "lost"), Changed: 8,
+			InSync: list(t, genHolder), Learners: list(t, genHolder), Lost: rapid.Bool().Draw(t, "lost"), Reset: rapid.Uint64().Draw(t, "reset"), Changed: 8,
 		}}
 	})
 	return d
@@ -78,6 +78,8 @@ func genMessage(t *rapid.T) Message {
 	case KindRenew:
 		return &Renew{
 			From: genHolder(t), ID: member.NewID(), Sent: rapid.Int64().Draw(t, "sent"), Epoch: 9,
+			Settled: rapid.Uint64().Draw(t, "settled"), Loaded: rapid.Uint64().Draw(t, "loaded"),
+			Former: SlotSet{7: 1}, Newest: rapid.Uint64().Draw(t, "newest"), Awaits: rapid.Bool().Draw(t, "awaits"),
 			Owned: list(t, func(t *rapid.T) SlotLoad {
 				return SlotLoad{genSlot(t), rapid.Bool().Draw(t, "open"), rapid.Uint32().Draw(t, "sessions"), rapid.Bool().Draw(t, "idle")}
 			}),

@@ -33,9 +33,10 @@ type Renew struct {
 	Settled uint64
 	// Loaded is the last checkpoint in the log that this process has loaded: a stamp until which that has its changes.
 	Loaded uint64
-	// Former has the slots of which it has a copy that no longer counts as in sync (S11). Awaits says that it
-	// still waits for members that may have saved later copies (S10).
+	// Former has the slots of which it has a copy that no longer counts as in sync (S11), and Newest is the stamp of
+	// the last change that these have. Awaits says that it still waits for members that may have saved later ones (S10).
 	Former SlotSet
+	Newest uint64
 	Awaits bool
 }
 

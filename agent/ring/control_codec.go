@@ -107,6 +107,7 @@ var decoders = map[Kind]func(reader) Message{
 			if copy(m.Former[:], r.Fixed(len(m.Former))); m.Former == (SlotSet{}) {
 				r.Failf("no former copies, and marked")
 			}
+			m.Newest = r.Uvarint()
 		}
 		n := r.Count(3)
 		m.Owned = slices.Grow(m.Owned, n)
@@ -183,7 +184,7 @@ func (m *Renew) append(b []byte) []byte {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Settled), m.Loaded)
 	}
 	if hasFormer {
-		b = append(b, m.Former[:]...)
+		b = binary.AppendUvarint(append(b, m.Former[:]...), m.Newest)
 	}
 	b = binary.AppendUvarint(b, uint64(len(m.Owned)))
 	for _, s := range m.Owned {

@@ -64,7 +64,7 @@ func (s *Sessions) load() error {
 		s.log.Info("sessions loaded from disk", "sessions", held, "took", time.Since(began).Round(time.Millisecond))
 	}
 	if r.IsAsync {
-		s.SetAsync(r.IsClean)
+		s.SetAsync()
 	} else if r.ID != (wal.ID{}) { // otherwise the engine waits for the log that RunStore begins
 		s.SetStore(r.ID, false)
 	}
@@ -82,26 +82,31 @@ func (s *Sessions) RunStore(ctx context.Context) error {
 // keeper is the engine as the store knows it.
 type keeper struct{ *Sessions }
 
-// SetStore implements wal.Keeper. A log that is still being removed has no say once a stop fills its file.
-func (k keeper) SetStore(id wal.ID, doubt bool) {
+// unlessStopLogs calls f, unless a stop fills its file. A log that is still being removed has no say then.
+func (k keeper) unlessStopLogs(f func()) {
 	k.stop.mu.Lock()
 	defer k.stop.mu.Unlock()
 	if k.stop.disk.Load() == nil {
-		k.Engine.SetStore(id, doubt)
+		f()
 	}
+}
+
+// SetStore implements wal.Keeper.
+func (k keeper) SetStore(id wal.ID, doubt bool) {
+	k.unlessStopLogs(func() { k.Engine.SetStore(id, doubt) })
 }
 
 // SetAsync implements wal.Keeper.
-func (k keeper) SetAsync() {
-	k.stop.mu.Lock()
-	defer k.stop.mu.Unlock()
-	if k.stop.disk.Load() == nil {
-		k.Engine.SetAsync(false)
-	}
-}
+func (k keeper) SetAsync() { k.unlessStopLogs(k.Engine.SetAsync) }
+
+// BeginDump implements wal.Keeper.
+func (k keeper) BeginDump() { k.unlessStopLogs(k.Engine.BeginDump) }
 
 // Dump implements wal.Keeper.
-func (k keeper) Dump(slot int) bool { return k.Engine.Dump(ring.Slot(slot)) }
+func (k keeper) Dump(slot int) (more bool) {
+	k.unlessStopLogs(func() { more = k.Engine.Dump(ring.Slot(slot)) })
+	return more
+}
 
 // followDurability uses the store while the cluster keeps sessions on disk.
 func (s *Sessions) followDurability(ctx context.Context) error {
@@ -120,7 +125,7 @@ func (s *Sessions) followDurability(ctx context.Context) error {
 		}
 		if !hasWarned && s.hasOldDisk() {
 			hasWarned = true
-			s.log.Warn("the data directory is older than deletions of the other members, as after a restore from a backup: its sessions count only where no other member has a copy")
+			s.log.Warn("the data directory is older than deletions of the other members, as after a restore from a backup or a disk failure: its sessions count only where no other member has a copy")
 		}
 		select {
 		case <-ctx.Done():

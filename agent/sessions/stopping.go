@@ -90,9 +90,10 @@ func (s *Sessions) stepStop(others Others) (isSafe bool, err error) {
 func (s *Sessions) beginFill() {
 	s.stop.mu.Lock()
 	defer s.stop.mu.Unlock()
-	if s.OnDisk() {
+	if s.OnDisk() && s.LogFailure() == "" {
 		return
 	}
+	s.store.Use(false) // an async log that has failed must not begin again
 	s.log.Info("saving sessions now, since no other member stays to hold them")
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop.endFill = cancel

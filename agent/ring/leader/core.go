@@ -95,8 +95,10 @@ type stored struct {
 	lacks  ring.SlotSet
 	sent   int64 // by the member's clock
 	hinted bool
-	loaded uint64 // these three as in ring.Renew
+	epoch  ring.Epoch // these as in ring.Renew
+	loaded uint64
 	former ring.SlotSet
+	newest uint64
 	awaits bool
 }
 

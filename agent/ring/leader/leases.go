@@ -25,7 +25,7 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 	r := c.current(m.From)
 	// A late one must not restore the name of a disk that has failed.
 	if was := c.stores[m.ID]; was.boot != m.From.Boot || was.sent <= m.Sent {
-		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent, m.Hinted, m.Loaded, m.Former, m.Awaits}
+		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent, m.Hinted, m.Epoch, m.Loaded, m.Former, m.Newest, m.Awaits}
 		c.urgent = c.urgent || was.boot != m.From.Boot || was.store != m.Store
 	}
 	c.settlement.stamp = max(c.settlement.stamp, m.Settled)

@@ -302,7 +302,7 @@ func (c *Core) resetSlots(now time.Duration, d *ring.Draft) {
 			continue
 		}
 		at, heir := c.slots.stalled[h], d.Heir(h)
-		isDue := at != never && now-at >= stallTimeout(c, h) || mayInherit(c, heir)
+		isDue := at != never && now-at >= stallTimeout(c, h, heir) || mayInherit(c, heir)
 		if isDue && d.Reset(h) && heir == nil {
 			empty++
 		}

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -50,10 +49,11 @@ func awaitsReturn(c *Core, now time.Duration) bool {
 	})
 }
 
-// stallTimeout returns how long a stalled slot waits before it restarts empty.
-func stallTimeout(c *Core, h ring.Slot) time.Duration {
+// stallTimeout returns how long a stalled slot waits before it restarts without its holders. No later merge would take
+// the deleted sessions out of an old disk's copy.
+func stallTimeout(c *Core, h ring.Slot, heir *ring.Member) time.Duration {
 	s := &c.table.Settings
-	if c.table.MayBeSaved(h) {
+	if c.table.MayBeSaved(h) || heir != nil && heir.OldDisk {
 		return max(s.StallTimeout, s.ReapAfter)
 	}
 	return s.StallTimeout
@@ -78,8 +78,7 @@ func hasOldDisk(c *Core, s GossipMember) bool {
 	return loaded != 0 && loaded < c.settlement.stamp && !s.Witness && c.table.Speaks(member.Protocol7)
 }
 
-// heirOf returns the running member with the best former copy of a slot, or nil (S11). That is one whose last run is
-// still in the slot's set, or else the one with the latest log. An old disk comes last.
+// heirOf returns the running member with the newest former copy of a slot, or nil (S11). An old disk comes last.
 func heirOf(c *Core, t *ring.Table, h ring.Slot) (heir *ring.Member) {
 	var best uint64
 	for i := range t.Members {
@@ -88,11 +87,9 @@ func heirOf(c *Core, t *ring.Table, h ring.Slot) (heir *ring.Member) {
 		if said.boot != m.Boot || m.State == ring.Down || m.Witness || !said.former.Has(h) {
 			continue
 		}
-		rank := said.loaded + 1
-		if _, wasInSync := t.Slots[h].InSyncBoot(m.Num); m.OldDisk {
+		rank := said.newest + 1
+		if m.OldDisk {
 			rank = 0
-		} else if wasInSync {
-			rank = math.MaxUint64
 		}
 		if heir == nil || rank > best {
 			heir, best = m, rank
@@ -101,8 +98,12 @@ func heirOf(c *Core, t *ring.Table, h ring.Slot) (heir *ring.Member) {
 	return heir
 }
 
-// mayInherit reports whether a stalled slot goes to its heir without waiting for its holders. They merge their copies
-// when they return, which takes no deleted session out of an old disk's copy.
+// mayInherit reports whether a stalled slot goes to its heir without waiting for its holders, who merge their copies
+// when they return. The heir must know the table that has added it, since that may have it discard its copies (E2).
 func mayInherit(c *Core, heir *ring.Member) bool {
-	return heir != nil && !heir.OldDisk && !c.stores[heir.ID].awaits
+	if heir == nil || heir.OldDisk || !c.table.Settings.Async {
+		return false
+	}
+	m, said := c.table.Member(heir.Num), c.stores[heir.ID]
+	return m != nil && *m == *heir && said.epoch >= m.Changed && !said.awaits
 }

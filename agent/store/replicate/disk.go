@@ -18,9 +18,9 @@ func (n *Node) SetStore(id ring.Store, doubt bool) {
 }
 
 // SetAsync has changes logged for a disk that nothing waits for. See replica.Store.SetAsync.
-func (n *Node) SetAsync(isClean bool) {
+func (n *Node) SetAsync() {
 	n.lease.RenewNow()
-	n.Store.SetAsync(isClean)
+	n.Store.SetAsync()
 }
 
 // Load applies the log of an earlier process before the first step. elapsed is the time since it was written.

@@ -105,6 +105,7 @@ func (n *Node) onContact() {
 
 // onPing answers with what another member needs to know for its own standing.
 func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
+	n.Restart.OnSettled(m.Settled)
 	mayGetHints := n.IsAlone() || n.Peers.Peer(from.Num).Epoch() > n.Table().Epoch && n.Restart.MayHandOff()
 	n.Peers.Send(from, &message.Pong{
 		Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !mayGetHints && n.Records.Hinted() == 0,

@@ -31,7 +31,7 @@ func eachFile(dir string, f func(path string, mode fs.FileMode, content []byte))
 	})
 }
 
-func TestAsync_isCompleteOnlyIfClosed(t *testing.T) {
+func TestAsync_continuesAfterAKillAndAStop(t *testing.T) {
 	t.Parallel()
 	o := options(t.TempDir())
 	r := start(t, o)
@@ -44,7 +44,7 @@ func TestAsync_isCompleteOnlyIfClosed(t *testing.T) {
 	})
 
 	killed := start(t, options(copyOf(t, o.Dir)))
-	if got := killed.report; !got.IsAsync || got.IsClean || got.ID != (ID{}) {
+	if got := killed.report; !got.IsAsync || got.ID != (ID{}) {
 		t.Errorf("after a kill: %+v", got)
 	}
 	killed.want(1, 7)
@@ -55,7 +55,7 @@ func TestAsync_isCompleteOnlyIfClosed(t *testing.T) {
 	r.put(1, 9)
 	r.stop()
 	stopped := start(t, o)
-	if got := stopped.report; !got.IsAsync || !got.IsClean {
+	if got := stopped.report; !got.IsAsync {
 		t.Errorf("after a stop: %+v", got)
 	}
 	stopped.want(1, 9)

@@ -7,8 +7,8 @@
 // disk fails, hangs or is full, sessions continue in memory. A new log begins as soon as
 // possible.
 //
-// An async log promises less: nothing waits for it, and it has all records only if it was
-// closed. One that fails is deleted, so that no crash brings back a state from long before.
+// An async log promises less: nothing waits for it, so it has all records only when Run has
+// returned. One that fails is deleted, so that no crash brings back a state from long before.
 //
 // There are no snapshots. Instead all records are logged again from time to time, slot by
 // slot, and the log before them is deleted.

@@ -15,7 +15,6 @@ type Report struct {
 	ID      ID // zero: records may be missing
 	Entries int
 	IsAsync bool    // the log continues as an async one, and has no id
-	IsClean bool    // it was closed, so it has all records
 	Damage  *Damage // where the log is damaged; nothing after that was loaded
 	Kept    string  // where the damaged log goes once a new one is complete; "": it stays
 	Why     string  // why records may be missing although nothing is damaged; "" also for a new store
@@ -78,7 +77,7 @@ func (s *Store) Load(f func(records []byte, written, newest time.Time) error) (R
 	case labelErr != nil:
 		r.Damage = &Damage{s.path(labelFile), 0, labelErr}
 	case l.Sync == async:
-		r.IsAsync, r.IsClean, s.id = true, l.Clean, id
+		r.IsAsync, s.id = true, id
 		s.accept(true)
 	case !l.holds(s.o.Kernel):
 		r.Why = fmt.Sprintf("the machine was restarted, and fsync was %q", l.Sync)
@@ -149,7 +148,10 @@ func (s *Store) write(ctx context.Context, k Keeper) error {
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
 	if s.id != (ID{}) {
-		err := s.writeLabel(s.policy(), false)
+		var err error
+		if !s.isAsync.Load() { // an async label says nothing of the run, so it needs no room on a full disk
+			err = s.writeLabel(s.o.Sync, false)
+		}
 		if err == nil {
 			err = s.reportComplete(k)
 		}
@@ -433,8 +435,12 @@ func (s *Store) end(k Keeper) error {
 	}
 	s.accept(false)
 	err := s.call(s.wal.sync)
-	if err == nil && s.id != (ID{}) && !s.dump.rebuild {
-		err = s.writeLabel(s.policy(), true)
+	if err != nil && s.isAsync.Load() { // the keeper must not take this log for a complete one
+		s.fail(k, err)
+		return nil
+	}
+	if err == nil && s.id != (ID{}) && !s.dump.rebuild && !s.isAsync.Load() {
+		err = s.writeLabel(s.o.Sync, true)
 	}
 	return errors.Join(err, s.wal.close())
 }

@@ -168,11 +168,10 @@ func (e *Engine) SetStore(id ring.Store, doubt bool) {
 	})
 }
 
-// SetAsync is SetStore for a log that nothing waits for. isClean says that the one that was loaded has all changes of
-// the process before.
-func (e *Engine) SetAsync(isClean bool) {
+// SetAsync is SetStore for a log that nothing waits for.
+func (e *Engine) SetAsync() {
 	e.step(func(replica.Time, *replica.Out) {
-		e.node.SetAsync(isClean)
+		e.node.SetAsync()
 		e.gate.closed, e.gate.doubt = false, false
 		e.endFirstLog()
 	})

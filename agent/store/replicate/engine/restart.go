@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -51,6 +52,32 @@ func (e *Engine) Awaited() (members []member.Number, left time.Duration) {
 		}
 	})
 	return members, left
+}
+
+// Missed returns the names of the members without whose saved sessions this process has gone on, until they are back.
+func (e *Engine) Missed() (names []string) {
+	e.read(func(n *replicate.Node) { names = missedBy(n) })
+	return names
+}
+
+func missedBy(n *replicate.Node) (names []string) {
+	for _, num := range n.Restart.Missed() {
+		if m := n.Table().Member(num); m != nil {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// logMissed logs when this process begins and ends to serve without the sessions that others may have saved.
+func (e *Engine) logMissed(names []string) {
+	switch misses := len(names) > 0; {
+	case misses && !e.misses:
+		e.log.Warn("serving without the last changes of members that have not returned, which may include logouts", "members", strings.Join(names, ", "))
+	case !misses && e.misses:
+		e.log.Info("all awaited members have returned or left")
+	}
+	e.misses = len(names) > 0
 }
 
 // PeerStops reports that a process is stopping, and saves the sessions that nobody takes over.

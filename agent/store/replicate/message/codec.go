@@ -125,7 +125,10 @@ func Append(b []byte, m Message, now int64) []byte {
 	case *Committed:
 		return appendNumbers(append(b, kindCommitted), m.Lease, m.Below)
 	case *Ping:
-		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
+		if b = binary.AppendUvarint(append(b, kindPing), m.Nonce); m.Settled != 0 {
+			b = binary.AppendUvarint(b, m.Settled)
+		}
+		return b
 	case *Pong:
 		if flags := codec.Flags(m.Leased, m.Alone, m.Clean, m.Unsure, m.Awaits); flags != 0 {
 			return binary.AppendUvarint(append(b, kindPongWithStanding, flags), m.Nonce)
@@ -255,7 +258,12 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 	case kindCommitted:
 		m = &Committed{r.Uvarint(), r.Uvarint()}
 	case kindPing:
-		m = &Ping{r.Uvarint()}
+		ping := &Ping{Nonce: r.Uvarint()}
+		if m = ping; r.Len() > 0 {
+			if ping.Settled = r.Uvarint(); ping.Settled == 0 {
+				r.Failf("nothing settled, and written")
+			}
+		}
 	case kindPong:
 		m = &Pong{Nonce: r.Uvarint()}
 	case kindPongWithStanding:

@@ -47,6 +47,7 @@ func Samples(id session.ID) []message.Message {
 		&message.Handoff{SlotEpoch: at, Update: full},
 		&message.HandoffAck{SlotEpoch: at, ID: id, Version: rec.Version()},
 		&message.Ping{Nonce: 1},
+		&message.Ping{Nonce: 2, Settled: 1 << 56},
 		&message.Pong{Nonce: 1},
 		&message.ReadReport{Number: 1, Asked: 2, Uses: []message.Use{{Slot: 5, ID: id}}},
 		&message.ReadLease{Committed: message.Committed{Lease: 1, Below: 2}, Table: 1, Until: 4, Slots: []message.LeasedSlot{{Slot: 5, Sum: 6, Pending: 7, Touched: 9}}},

@@ -22,5 +22,5 @@ func New(cfg Config) (Base, Driver) {
 	view := &View{Config: cfg, table: &ring.Table{}, keys: session.NewKeyring(nil)}
 	step := &Step{rand: rand.New(rand.NewPCG(cfg.Seed, binary.LittleEndian.Uint64(cfg.Boot[:8])))}
 	store := newStore(view, step)
-	return Base{View: view, Step: step, Store: store, Peers: newPeers(view, step, &store.Journal)}, Driver{view, step, store}
+	return Base{View: view, Step: step, Store: store, Peers: newPeers(view, step, store)}, Driver{view, step, store}
 }

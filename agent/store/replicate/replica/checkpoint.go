@@ -28,7 +28,7 @@ func (s *Store) TickCheckpoint() {
 	c := &s.checkpoint
 	isDue := c.at == 0 || s.view.now.Since(c.at) >= checkpointEvery || c.settled != s.Absence.settled
 	if isDue && s.view.IsNamed() && s.view.table.Speaks(member.Protocol7) {
-		c.stamp, c.settled, c.at = max(s.LeastStamp(), s.Absence.settled), s.Absence.settled, s.view.now.Mono
+		c.stamp, c.settled, c.at = max(c.stamp, s.LeastStamp(), s.Absence.settled), s.Absence.settled, s.view.now.Mono
 		s.logCheckpoint()
 	}
 }

@@ -93,7 +93,7 @@ func (s *Store) shiftLoaded(by time.Duration) {
 	loadedAt := s.downtime.loadedAt
 	for h := range ring.Slot(ring.Slots) {
 		for e := range s.Records.InSlot(h) {
-			if e.Born <= loadedAt {
+			if e.Born <= loadedAt && !e.Dead {
 				s.Records.Shift(e, by, loadedAt, s.view.now.Mono+int64(s.mostLeft(&e.Header)))
 			}
 		}

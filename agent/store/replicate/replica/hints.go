@@ -30,19 +30,16 @@ func (s *Store) AddHint(e *session.Entry, since int64) {
 	}
 }
 
-// HintSlot has the owner merge this member's copy of a slot, which was in sync until some time (S11).
-func (s *Store) HintSlot(h ring.Slot, until int64) {
+// HintSlot has the owner merge this member's copy of a slot (S11).
+func (s *Store) HintSlot(h ring.Slot) {
 	for _, e := range session.ByUse(s.Records.InSlot(h)) {
-		if e.Dead { // a tombstone revives nothing, however old it is
-			s.AddHint(e, s.view.now.Mono)
-		} else {
-			s.AddHint(e, until)
-		}
+		s.AddHint(e, s.view.now.Mono)
 	}
 }
 
-// DropLoadedHints gives up the hints of the living sessions that are older than this process (S12).
-func (s *Store) DropLoadedHints() {
+// GiveUpLoaded makes leftovers of the living sessions that are older than this process, also of hinted ones (S12).
+func (s *Store) GiveUpLoaded() {
+	s.loaded.Outdated = true
 	for _, x := range s.hints {
 		if !x.Dead && x.Born < s.view.started.Mono {
 			s.SetHinted(x.Entry, false)
@@ -76,6 +73,8 @@ func (s *Store) IsOld(x Hint) bool {
 	case s.view.Owns(x.Slot()): // the owner would have the deletion
 		return false
 	case s.view.IsAlone() && !s.view.IsNamed(): // a restarted process decides when it has contact again (S7)
+		return false
+	case s.view.table.Settings.Async && !s.view.IsNamed(): // the leader knows how long the cluster has run without it (S11)
 		return false
 	case s.downtime.inDoubt && s.Clock.known <= 1: // only this machine's clock says how old it is (C2)
 		return false

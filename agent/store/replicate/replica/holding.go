@@ -28,9 +28,6 @@ type Loaded struct {
 // SetLoaded says what this process has loaded.
 func (s *Store) SetLoaded(l Loaded) { s.loaded = l }
 
-// LoadedAt returns when the process before this one has ended.
-func (s *Store) LoadedAt() int64 { return s.view.started.Mono - int64(s.loaded.Age) }
-
 // IsOutdated reports whether the loaded records are older than tombstones are kept. Without a leader they are not
 // served then: a write would revive a session that others have deleted (E2).
 func (s *Store) IsOutdated() bool {

@@ -21,11 +21,10 @@ import (
 // depend on are on disk. Other messages leave at once, so that the disks of all
 // members write at the same time. With durability = "async" nothing waits.
 type Journal struct {
-	on    bool // a disk keeps the log, or is about to
-	last  uint64
-	store ring.Store
-	// isClean says that this process has loaded an async log which its predecessor has closed.
-	isClean bool
+	on      bool // a disk keeps the log, or is about to
+	last    uint64
+	store   ring.Store
+	isAsync bool // a complete log is written, and has no id
 	// whole is the first slot that the dump has not finished: the log may be cut after the
 	// record that a delta in it is based on.
 	whole   ring.Slot
@@ -192,19 +191,18 @@ func (s *Store) SetDiscards(count uint32) {
 // nothing is logged until the next BeginDump. With doubt, an earlier id may still be
 // on the disk: the log goes on, since answers wait for its numbers.
 func (s *Store) SetStore(id ring.Store, doubt bool) {
-	s.Journal.on, s.Journal.store = id != ring.Store{} || doubt, id
+	s.Journal.on, s.Journal.store, s.Journal.isAsync = id != ring.Store{} || doubt, id, false
 	s.Journal.loading = nil // a crash has ended its dump
 }
 
-// SetAsync has changes logged for a disk that nothing waits for, so it has no id. isClean says that the log that was
-// loaded has all changes of the process before.
-func (s *Store) SetAsync(isClean bool) {
+// SetAsync is SetStore for a complete log that nothing waits for, so it has no id.
+func (s *Store) SetAsync() {
 	s.SetStore(ring.Store{}, false)
-	s.Journal.on, s.Journal.isClean = true, isClean
+	s.Journal.on, s.Journal.isAsync = true, true
 }
 
-// IsClean returns what SetAsync was told last.
-func (j *Journal) IsClean() bool { return j.isClean }
+// IsAsync reports whether there is such a log.
+func (j *Journal) IsAsync() bool { return j.isAsync }
 
 // Load applies log records of an earlier run, in their order, before the first step.
 // elapsed is the time since they were written: sessions have aged by that. Load
@@ -306,9 +304,12 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	}
 	l.Clock.See(next.Newest())
 	l.timesAlone = max(l.timesAlone, next.Gen.Detach)
-	left := u.Left
+	left, passed := u.Left, l.elapsed
+	if next.Dead { // a tombstone waits for absent members, who have had no chance to get it during the downtime
+		passed = max(passed-l.downtime.length(), 0)
+	}
 	if left > 0 {
-		left = max(left-l.elapsed, 1)
+		left = max(left-passed, 1)
 	}
 	e = l.put(e, h, next, session.Times{Age: u.Age + l.elapsed, Left: left, Idle: u.Idle + l.elapsed})
 	if left == 1 && !next.Dead && e.Deadline == l.view.now.Mono+1 {

@@ -23,6 +23,7 @@ type Lease struct {
 	saved     ring.Store
 	lacks     ring.SlotSet
 	former    ring.SlotSet
+	newest    uint64
 	awaits    bool
 
 	last       *ring.Renew // sent
@@ -50,9 +51,9 @@ func (l *Lease) SetSaved(id ring.Store, lacks ring.SlotSet) {
 	l.saved, l.lacks, l.renewAt = id, lacks, 0
 }
 
-// SetFormer tells the leader of which slots this member has a former copy, and whether it awaits later ones (S11).
-func (l *Lease) SetFormer(slots ring.SlotSet, awaits bool) {
-	l.former, l.awaits = slots, awaits && slots != ring.SlotSet{}
+// SetFormer tells the leader of this member's former copies (S11). See ring.Renew.
+func (l *Lease) SetFormer(slots ring.SlotSet, newest uint64, awaits bool) {
+	l.former, l.newest, l.awaits = slots, newest, awaits && slots != ring.SlotSet{}
 }
 
 // Tick asks for the next lease. A member whose count of operations stands still leaves out every second request.
@@ -83,7 +84,7 @@ func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.view.self.Num, Boot: l.view.Boot}, ID: l.view.ID, Sent: l.view.now.Mono, Epoch: l.view.table.Epoch, Store: l.store.Journal.Store(),
 		Stamp: l.store.LeastStamp(), Hinted: l.store.Records.Hinted() > 0, Forgotten: l.store.Absence.forgotten,
-		Loaded: l.store.checkpoint.loaded, Former: l.former, Awaits: l.awaits,
+		Loaded: l.store.checkpoint.loaded, Former: l.former, Newest: l.newest, Awaits: l.awaits,
 	}
 	if l.view.table.Speaks(member.Protocol7) || r.Loaded != 0 {
 		r.Settled = l.store.Absence.settled

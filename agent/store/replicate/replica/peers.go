@@ -16,14 +16,15 @@ type Peers struct {
 	view    *View
 	step    *Step
 	journal *Journal // that promises wait for
+	absence *Absence
 	peers   map[member.Number]*Peer
 	pings   uint64 // the nonce of the last Ping
 	reports reports
 	slowAt  int64
 }
 
-func newPeers(view *View, step *Step, journal *Journal) *Peers {
-	return &Peers{view: view, step: step, journal: journal, peers: map[member.Number]*Peer{}}
+func newPeers(view *View, step *Step, store *Store) *Peers {
+	return &Peers{view: view, step: step, journal: &store.Journal, absence: &store.Absence, peers: map[member.Number]*Peer{}}
 }
 
 // Peer is what this member knows of another one.

@@ -17,7 +17,11 @@ func (s *Peers) Ping(to ring.Incarnation) {
 	if p.owesSince == 0 {
 		p.owesSince = s.view.now.Mono
 	}
-	s.Send(to, &message.Ping{Nonce: s.pings})
+	ping := &message.Ping{Nonce: s.pings}
+	if !s.view.IsLeased() && s.view.table.Speaks(member.Protocol7) {
+		ping.Settled = s.absence.settled
+	}
+	s.Send(to, ping)
 }
 
 // PingAgain pings a member unless that was done a moment ago.

@@ -12,6 +12,9 @@ func (c *Clock) See(hlc uint64) { c.hlc = max(c.hlc, hlc) }
 // Latest returns the time of the newest stamp that the clock has seen or made.
 func (c *Clock) Latest() time.Time { return session.TimeOf(c.hlc) }
 
+// LatestStamp returns that stamp.
+func (c *Clock) LatestStamp() uint64 { return c.hlc }
+
 // Stamp returns the next stamp of a hybrid logical clock (S4).
 func (s *Store) Stamp() session.Stamp {
 	c := &s.Clock

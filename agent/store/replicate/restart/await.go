@@ -84,8 +84,12 @@ func (r *Restart) OnPeerAwaits() { r.awaits = true }
 // TickAwait makes this process sure when all members are back, or its time is over.
 func (r *Restart) TickAwait() {
 	if r.IsUnsure() && (r.view.IsNamed() && len(r.Awaited()) == 0 || r.TimeToAwait() <= 0) {
+		if r.awaits {
+			r.missed = r.Awaited()
+		}
 		r.unsureOf = nil
 	}
+	r.missed = r.notBack(r.missed)
 	r.offerCopies()
 }
 
@@ -96,8 +100,13 @@ func (r *Restart) TimeToAwait() time.Duration {
 
 // Awaited returns the members that are not back yet. One is back when the table names its new process: only then
 // does an owner ask it for its hinted records. Gossip proves nothing, since it still lists a process that has just ended.
-func (r *Restart) Awaited() []member.Number {
-	return slices.DeleteFunc(slices.Clone(r.unsureOf), func(num member.Number) bool {
+func (r *Restart) Awaited() []member.Number { return r.notBack(r.unsureOf) }
+
+// Missed returns the members without whose saved sessions this process has gone on, until they are back.
+func (r *Restart) Missed() []member.Number { return r.missed }
+
+func (r *Restart) notBack(members []member.Number) []member.Number {
+	return slices.DeleteFunc(slices.Clone(members), func(num member.Number) bool {
 		m := r.view.Table().Member(num)
 		if m == nil {
 			return true
@@ -156,5 +165,5 @@ func (r *Restart) isLate(x ring.Incarnation) bool {
 	if peer.WasHeard(x.Boot) {
 		return hasEnded && r.view.Now().Since(peer.HeardAt()) >= AwaitFor
 	}
-	return r.TimeToAwait() <= 0 && (hasEnded || r.awaits || !r.view.IsNamed())
+	return r.TimeToAwait() <= 0 && (hasEnded || r.awaits)
 }

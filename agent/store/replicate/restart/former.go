@@ -2,16 +2,17 @@ package restart
 
 import (
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// With durability = "async", a member that was away keeps its former copies until it has caught up. If a slot has no
-// holder left, it restarts from one of them, and in serve mode the others are merged into that (S11).
+// A member that was away keeps its former copies until it has caught up. If a slot has no holder left, it restarts from
+// the newest one. With durability = "async" in serve mode, the others are merged into that (S11).
 
 // formerCopy is a copy of a slot that was in sync.
 type formerCopy struct {
 	epoch    uint64 // of the slot, then
+	newest   uint64 // a stamp that its last change does not exceed
 	isLoaded bool
-	until    int64 // when that ended, unless it was loaded
 }
 
 // FollowCopies is called for each table, before the records follow it.
@@ -20,26 +21,30 @@ func (r *Restart) FollowCopies(old *ring.Table) {
 	if old.Epoch == 0 {
 		old = table
 	}
-	was, me := old.ByID(r.view.ID), table.ByID(r.view.ID)
-	if was != nil && table.Settings.Async {
-		r.noteCopies(old, was)
-	}
-	if !table.Settings.Async || me == nil {
+	me := table.ByID(r.view.ID)
+	switch {
+	case me == nil, !table.Settings.HasLogs():
 		clear(r.former)
-	}
-	for h := ring.Slot(0); h < ring.Slots && r.view.IsNamed() && len(r.former) > 0; h++ {
-		if x, ok := r.former[h]; ok && !r.keeps(h, x, me, was) {
-			delete(r.former, h)
-		}
+	case !r.view.IsNamed():
+		r.noteCopies(old)
+	case me.Discards > r.store.Discards(): // the others may have dropped tombstones since (E2)
+		clear(r.former)
+	default:
+		r.noteCopies(old)
+		r.handOffCopies(me)
 	}
 	r.offerCopies()
 }
 
 // noteCopies finds the slots in which a table had this process, or the one whose log it has loaded.
-func (r *Restart) noteCopies(t *ring.Table, was *ring.Member) {
-	x := formerCopy{isLoaded: was.Boot != r.view.Boot}
-	if x.until, _ = r.store.ActiveAt(); x.isLoaded && r.store.LoadedCheckpoint() == 0 {
+func (r *Restart) noteCopies(t *ring.Table) {
+	was := t.ByID(r.view.ID)
+	if was == nil || was.Boot != r.view.Boot && r.store.LoadedCheckpoint() == 0 {
 		return
+	}
+	x := formerCopy{newest: r.newestLoaded, isLoaded: was.Boot != r.view.Boot}
+	if at, _ := r.store.ActiveAt(); !x.isLoaded {
+		x.newest = uint64(max(r.store.DateOf(at), 0)) << 16
 	}
 	for h := range ring.Slot(ring.Slots) {
 		if t.Slots[h].InSyncHas(was.Incarnation()) && !r.view.Table().Slots[h].InSyncHas(ring.Incarnation{Num: was.Num, Boot: r.view.Boot}) {
@@ -49,33 +54,32 @@ func (r *Restart) noteCopies(t *ring.Table, was *ring.Member) {
 	}
 }
 
-// keeps hands a copy off if its slot has restarted from another one. It reports whether the copy may be needed later.
-func (r *Restart) keeps(h ring.Slot, x formerCopy, me, was *ring.Member) bool {
+// handOffCopies has the copies merged whose slots have restarted from another one, and forgets those that nobody needs.
+func (r *Restart) handOffCopies(me *ring.Member) {
 	table := r.view.Table()
-	switch {
-	case table.Slots[h].InSyncHas(r.view.Self()):
-		return false
-	case table.Slots[h].Reset > x.epoch:
-		if x.isLoaded {
-			x.until = r.store.LoadedAt()
-		}
-		if !x.isLoaded || !me.OldDisk {
-			r.store.HintSlot(h, x.until)
-		}
-		return false
-	case was != nil && me.Discards > was.Discards: // the others may have dropped tombstones since (E2)
-		return false
+	if table.Settings.Async && !r.named && !me.OldDisk { // it was not away for long while the cluster ran
+		r.store.RenewHints(func(*session.Entry) bool { return true })
 	}
-	// Deletions settle only while all members are up (E7). From then on, a merge could undo them.
-	return me.MayBeAway() || table.Stalled(h)
+	for h := ring.Slot(0); h < ring.Slots && len(r.former) > 0; h++ {
+		switch x, ok := r.former[h]; {
+		case !ok, table.Slots[h].InSyncHas(r.view.Self()):
+		case table.Slots[h].Reset > x.epoch && !(x.isLoaded && me.OldDisk):
+			r.store.HintSlot(h)
+		case table.Slots[h].Reset <= x.epoch && (me.MayBeAway() || table.Stalled(h)):
+			continue // No deletion settles meanwhile (E7), so a later merge undoes none.
+		}
+		delete(r.former, h)
+	}
 }
 
 func (r *Restart) offerCopies() {
 	var slots ring.SlotSet
-	for h := range r.former {
+	var newest uint64
+	for h, x := range r.former {
 		slots.Add(h)
+		newest = max(newest, x.newest)
 	}
-	r.lease.SetFormer(slots, r.awaits && r.TimeToAwait() > 0)
+	r.lease.SetFormer(slots, newest, r.awaits && r.TimeToAwait() > 0)
 }
 
 // HasFormerCopy reports whether a slot may restart from this member's records.
@@ -86,5 +90,14 @@ func (r *Restart) HasFormerCopy(h ring.Slot) bool {
 
 // MayHandOff reports whether a newer table may have this member hand off a copy.
 func (r *Restart) MayHandOff() bool {
-	return len(r.former) > 0 || r.view.Table().Settings.Async && !r.view.IsLeased()
+	return r.view.Table().Settings.Async && (len(r.former) > 0 || !r.view.IsLeased())
+}
+
+// OnSettled takes how far another member knows deletions to be settled. A process that no leader has judged yet
+// finds by that whether its disk is old (S12), and then serves nothing of it.
+func (r *Restart) OnSettled(stamp uint64) {
+	if loaded := r.store.LoadedCheckpoint(); loaded != 0 && loaded < stamp && !r.named && !r.found.Outdated {
+		r.found.Outdated = true
+		r.store.GiveUpLoaded()
+	}
 }

@@ -22,13 +22,14 @@ type store interface {
 	AppendRecords(b []byte, t replica.Time, h ring.Slot, which func(*session.Entry) bool) []byte
 	ActiveAt() (int64, bool)
 	DoubtedDowntime() time.Duration
-	DropLoadedHints()
+	DateOf(at int64) int64
+	Discards() uint32
+	GiveUpLoaded()
 	DropOldHints()
-	HintSlot(h ring.Slot, until int64)
+	HintSlot(h ring.Slot)
 	Holds(h ring.Slot) replica.Holding
 	HoldsLoaded(h ring.Slot) replica.Holding
 	IsOutdated() bool
-	LoadedAt() int64
 	LoadedCheckpoint() uint64
 	Remove(e *session.Entry)
 	RenewHints(which func(*session.Entry) bool)
@@ -37,13 +38,14 @@ type store interface {
 }
 
 type journal interface {
-	IsClean() bool
+	IsAsync() bool
 	IsOn() bool
 	Store() ring.Store
 }
 
 type clock interface {
 	Latest() time.Time
+	LatestStamp() uint64
 }
 
 type peers interface {
@@ -54,6 +56,6 @@ type peers interface {
 
 // Lease tells the leader of saved sessions.
 type Lease interface {
-	SetFormer(slots ring.SlotSet, awaits bool)
+	SetFormer(slots ring.SlotSet, newest uint64, awaits bool)
 	SetSaved(id ring.Store, lacks ring.SlotSet)
 }

@@ -44,10 +44,13 @@ type Restart struct {
 	ranUntil time.Time // the newest stamp in the loaded records
 	restored bool      // there was an orderly stop
 	named    bool      // a table has named this process
-	former   map[ring.Slot]formerCopy
+
+	former       map[ring.Slot]formerCopy
+	newestLoaded uint64 // the highest stamp in the log
 
 	unsureOf     []member.Number            // the members that may have saved sessions; nil: this process is sure
 	awaits       bool                       // it knows that others have stopped with its predecessor, or later
+	missed       []member.Number            // see Missed
 	voucher      ring.Incarnation           // a process that is sure, and has hinted records
 	vouchedUntil int64                      // how long its last answer counts
 	stops        map[ring.Incarnation]int64 // when other processes last said that they are stopping
@@ -125,6 +128,7 @@ func (r *Restart) hasExpired(e *session.Entry) bool {
 // OnLoad takes the age of the records that were loaded last.
 func (r *Restart) OnLoad(age time.Duration) {
 	r.describeLoaded(age)
+	r.newestLoaded = r.clock.LatestStamp()
 	// The limit keeps ids that are dated after RanUntil within what members accept.
 	r.ranUntil = time.UnixMilli(min(r.clock.Latest().UnixMilli(), r.view.Now().Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
 }
@@ -144,7 +148,7 @@ func (r *Restart) RanUntil() time.Time {
 
 // Restore takes the manifest of the process before, after its records were loaded.
 func (r *Restart) Restore(m Manifest, age time.Duration) {
-	m.Crashed = m.Crashed || m.Logged && !r.journal.IsClean() && r.journal.Store() == ring.Store{} // the log has not survived the stop
+	m.Crashed = m.Crashed || m.Logged && !r.journal.IsAsync() && r.journal.Store() == ring.Store{} // the log has not survived the stop
 	r.found, r.restored = m, true
 	r.describeLoaded(age)
 	for h := ring.Slot(0); h < ring.Slots && !m.Logged; h++ {
@@ -159,7 +163,7 @@ func (r *Restart) Restore(m Manifest, age time.Duration) {
 	case m.Crashed:
 	case !m.Logged:
 		r.lease.SetSaved(ring.Store(m.Run), m.Lacks)
-	case r.journal.IsClean(): // an async log has no id of its own
+	case r.journal.IsAsync(): // an async log has no id of its own
 		r.lease.SetSaved(ring.Store(m.Run), ring.SlotSet{})
 	}
 }
@@ -173,7 +177,7 @@ func (r *Restart) OnNamed() {
 	r.named = true
 	r.lease.SetSaved(ring.Store{}, ring.SlotSet{})
 	if r.view.Table().ByID(r.view.ID).OldDisk {
-		r.store.DropLoadedHints()
+		r.store.GiveUpLoaded()
 	}
 	if !r.restored || r.found.Logged {
 		return

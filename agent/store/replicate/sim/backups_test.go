@@ -16,7 +16,7 @@ func TestSim_restoredDisk(t *testing.T) { eachSeed(t, 6, restoredDisk) }
 func newShop(s scenario) *outage {
 	s.syncSlots, s.downMax, s.reapAfter = ring.Slots, time.Hour, 10*time.Minute
 	o := &outage{world: newWorld(s)}
-	o.check.merges = s.async
+	o.check.merges = s.async || s.syncEverySecond
 	for _, h := range o.hosts {
 		h.wallOff = 0 // ids are minted by the true time
 	}
@@ -47,7 +47,9 @@ func (o *outage) checkCarts() *world {
 }
 
 func restoredDisk(seed uint64) *world {
-	o := newShop(scenario{seed: seed, members: []int{3, 3, 5}[seed%3], disk: seed%2 == 0, async: seed%2 == 1, refuse: seed%5 == 0, replicas: 2})
+	s := scenario{seed: seed, members: []int{3, 3, 5}[seed%3], disk: seed%2 == 0, async: seed%2 == 1, refuse: seed%5 == 0, replicas: 2}
+	s.syncEverySecond = seed%4 == 2
+	o := newShop(s)
 	restored := o.hosts[o.rng.IntN(o.members)]
 	o.run(o.now + o.between(2*sc, 20*sc))
 	restored.disk.keepBackup()
@@ -66,7 +68,7 @@ func restoredDisk(seed uint64) *world {
 		}
 	}
 	for _, h := range down {
-		h.crash(o.chance(0.5))
+		h.crash(o.chance(0.5) || s.syncEverySecond)
 	}
 	restored.disk.restore(backup)
 	restored.cached = table

@@ -134,7 +134,7 @@ func (p *disk) load() {
 	id := p.holds()
 	w.logf("m%d finds store %x with %d sessions", h.idx, id[:2], records(h))
 	if p.wantsAsync = p.async; p.async && p.label != (ring.Store{}) {
-		h.setAsync(p.clean)
+		h.setAsync()
 		p.wal, p.open, p.clean = p.log, true, false
 	} else if id == (ring.Store{}) {
 		h.setStore(id, false)
@@ -284,7 +284,7 @@ func (p *disk) dumped() {
 // report says that the log has all records.
 func (p *disk) report() {
 	if p.async {
-		p.h.setAsync(false)
+		p.h.setAsync()
 	} else {
 		p.h.setStore(p.label, false)
 	}
@@ -356,6 +356,9 @@ func (p *disk) fail() {
 
 // end ends the process regularly.
 func (p *disk) end() {
+	if p.async && p.wal != nil && (p.full > p.h.w.now || p.dump.rebuild) {
+		p.erase()
+	}
 	if p.wal == nil || p.full > p.h.w.now {
 		return
 	}
@@ -477,8 +480,8 @@ func (h *host) setStore(id ring.Store, doubt bool) {
 	h.release()
 }
 
-func (h *host) setAsync(isClean bool) {
-	h.node.SetAsync(isClean)
+func (h *host) setAsync() {
+	h.node.SetAsync()
 	h.gate.closed, h.gate.doubt = false, false
 	h.release()
 }

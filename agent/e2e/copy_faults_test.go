@@ -256,7 +256,7 @@ func TestCopy_comparesBothEnds(t *testing.T) {
 func TestCopy_fileAndAnAgentThatRestarts(t *testing.T) {
 	t.Parallel()
 	const keys = 300
-	for name, section := range map[string]string{"memory": "", "disk": `durability = "disk"`} {
+	for name, section := range map[string]string{"memory": `durability = "memory"`, "disk": `durability = "disk"`} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n, file := newSingle(t, section), filepath.Join(t.TempDir(), "sessions")

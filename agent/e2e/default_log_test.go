@@ -12,7 +12,7 @@ import (
 
 // hasLogged fails unless the agent's log of sessions contains a text.
 func (n *node) hasLogged(text string) error {
-	files, _ := filepath.Glob(filepath.Join(n.Dir, "sessions", "log-*", "*.wal"))
+	files, _ := filepath.Glob(filepath.Join(n.dataDir(), "sessions", "log-*", "*.wal"))
 	for _, file := range files {
 		if content, _ := os.ReadFile(file); bytes.Contains(content, []byte(text)) {
 			return nil

@@ -59,10 +59,10 @@ func login(conn redis.Conn, prefix string, random *rand.Rand) (all []*account) {
 
 // stoppedSlowly starts agents, and stops them while each serves a download that never ends and a client that logs
 // users in and out. The function that it returns waits for the end of the agents.
-func stoppedSlowly(t *testing.T, size int, seed uint64, before ...func(cluster)) (cluster, func() []*account) {
+func stoppedSlowly(t *testing.T, size int, durability string, seed uint64, before ...func(cluster)) (cluster, func() []*account) {
 	t.Helper()
 	downloading := make(chan struct{}, size)
-	c := unstarted(t, size, withShop(t, func(_ http.ResponseWriter, r *http.Request) {
+	c := unstarted(t, size, withConfig(t, fmt.Sprintf("session { durability = %q }\n", durability)), withShop(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/download" {
 			downloading <- struct{}{}
 			<-r.Context().Done()
@@ -123,15 +123,17 @@ func (n *node) check(t *testing.T, accounts []*account, mayLose bool) {
 
 func TestStop_killedAfterTenSecondsLosesNothing(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{1, 3} {
-		t.Run(strconv.Itoa(size), func(t *testing.T) {
-			t.Parallel()
-			c, ended := stoppedSlowly(t, size, 0)
-			<-time.After(10 * time.Second)
-			c.killAll(t)
-			accounts := ended()
-			c.startAll(t)[0].check(t, accounts, false)
-		})
+	for _, durability := range []string{"async", "memory"} {
+		for _, size := range []int{1, 3} {
+			t.Run(durability+" "+strconv.Itoa(size), func(t *testing.T) {
+				t.Parallel()
+				c, ended := stoppedSlowly(t, size, durability, 0)
+				<-time.After(10 * time.Second)
+				c.killAll(t)
+				accounts := ended()
+				c.startAll(t)[0].check(t, accounts, false)
+			})
+		}
 	}
 }
 
@@ -143,7 +145,7 @@ func TestStop_killedEarlierRevivesNoLogout(t *testing.T) {
 			t.Run(fmt.Sprintf("%d agents, seed %d", size, seed), func(t *testing.T) {
 				t.Parallel()
 				random := rand.New(rand.NewPCG(seed, uint64(size)))
-				c, ended := stoppedSlowly(t, size, seed)
+				c, ended := stoppedSlowly(t, size, "memory", seed)
 				for _, i := range random.Perm(size) {
 					<-time.After(time.Duration(random.IntN(1200)) * time.Millisecond)
 					c[i].kill(t)
@@ -164,7 +166,7 @@ func TestStop_killedBesideAFullDisk(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {
 		needtest.Missing(t, "/dev/full", "run the tests on Linux")
 	}
-	c, ended := stoppedSlowly(t, 3, 0, func(c cluster) {
+	c, ended := stoppedSlowly(t, 3, "memory", 0, func(c cluster) {
 		if err := os.Symlink("/dev/full", filepath.Join(c[2].dataDir(), "saved-sessions")); err != nil {
 			t.Fatal(err)
 		}

@@ -124,7 +124,7 @@ func TestLimit_ofRedisClientsIsHalfOfTheDescriptorsWhileTheProxyNeedsNone(t *tes
 func TestHealth_reportsThatACrashHasLostSessions(t *testing.T) {
 	t.Parallel()
 	const lost = "Lost the sessions"
-	c := newCluster(t)
+	c := newCluster(t, withConfig(t, `session { durability = "memory" }`))
 	restart := func(by syscall.Signal) {
 		for _, n := range c {
 			n.signal(t, by)

@@ -220,7 +220,7 @@ func TestRestart_ofOneAndWithAFullDisk(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {
 		needtest.Missing(t, "/dev/full", "run the tests on Linux")
 	}
-	n := newSingle(t, "")
+	n := newSingle(t, `durability = "memory"`)
 	n.insist(t, "SET", "a", "1")
 	n.signal(t, syscall.SIGTERM)
 	n.start(t)

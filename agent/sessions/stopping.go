@@ -19,6 +19,7 @@ import (
 //
 //  1. It creates the file with only a header. After a kill, that makes the next process wait for the others.
 //  2. If no other member stays to hold the sessions, it fills the file, and appends each change from then on.
+//     With an async log it has each change wait for that instead, and is done.
 //  3. It confirms the slots whose other holders have come as far, and follows those members.
 //  4. At its end it confirms the slots that nobody has taken over, as a quick stop does.
 
@@ -78,8 +79,14 @@ func (s *Sessions) stepStop(others Others) (isSafe bool, err error) {
 			return false, err
 		}
 	}
-	if s.stop.disk.Load() == nil && !m.Logged && s.IsLastHolder(others.Serving) {
-		s.beginFill()
+	if s.stop.disk.Load() == nil && s.IsLastHolder(others.Serving) {
+		if s.AwaitAsync() {
+			s.store.Hurry()
+			return true, nil
+		}
+		if !m.Logged {
+			s.beginFill()
+		}
 	}
 	if !s.stop.file.IsFilled() {
 		return false, nil

@@ -210,6 +210,7 @@ func TestDisk_restartsOnAFullDiskKeepSessions(t *testing.T) {
 		"one agent":              {agents: 1},
 		"without Raft":           {agents: 1, raftIsFull: true},
 		"with a log that failed": {agents: 1, session: `durability = "disk"`, raftIsFull: true},
+		"without a log":          {agents: 1, session: `durability = "memory"`, raftIsFull: true},
 		"three agents":           {agents: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -240,7 +241,7 @@ func TestDisk_restartsOnAFullDiskKeepSessions(t *testing.T) {
 
 func TestDisk_stopThatIsCutShortOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	s := smallDisks(t, 1, "")
+	s := smallDisks(t, 1, `durability = "memory"`)
 	a := s.all[0]
 	s.grow(a, 1)
 	s.awaitReserve(2 << 20)
@@ -271,7 +272,7 @@ func TestDisk_stopThatIsCutShortOnAFullDisk(t *testing.T) {
 
 func TestDisk_healthSaysThatAStopWouldLoseSessions(t *testing.T) {
 	t.Parallel()
-	s := smallDisks(t, 1, "")
+	s := smallDisks(t, 1, `durability = "memory"`)
 	a := s.all[0]
 	s.awaitReserve(1)
 	dir := filepath.Join(s.dir, a.Name)

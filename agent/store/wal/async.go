@@ -78,9 +78,12 @@ func (s *Store) beginWaiting(k Keeper) error {
 	return s.call(func() error { return s.writeLabel(s.o.Sync, false) })
 }
 
+// Hurry has an async log write each record at once from now on, since the keeper waits for that.
+func (s *Store) Hurry() { s.hurries.Store(true) }
+
 // collect waits for more records, if nothing waits for these.
 func (s *Store) collect(ctx context.Context) {
-	if !s.isAsync.Load() {
+	if !s.isAsync.Load() || s.hurries.Load() {
 		return
 	}
 	select {

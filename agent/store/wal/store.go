@@ -116,6 +116,7 @@ type Store struct {
 
 	wantsAsync atomic.Bool // see SetAsync
 	isAsync    atomic.Bool // the writer has followed that
+	hurries    atomic.Bool // see Hurry
 
 	wake      chan struct{} // there is something to write, or the log was abandoned
 	much      chan struct{} // a whole chunk waits

@@ -177,6 +177,16 @@ func (e *Engine) SetAsync() {
 	})
 }
 
+// AwaitAsync has messages and answers wait for an async log too, until the next SetStore or SetAsync. It reports
+// false if there is no such log.
+func (e *Engine) AwaitAsync() (ok bool) {
+	e.read(func(n *replicate.Node) {
+		ok = n.Store.Journal.IsAsync()
+		e.gate.closed = e.gate.closed || ok
+	})
+	return ok
+}
+
 // Load takes the log of an earlier process, in its order, before Run. written is the date of these records, and newest
 // that of the log's last ones. It returns replica.ErrJournal if the log is damaged.
 func (e *Engine) Load(records []byte, written, newest time.Time) (err error) {

@@ -22,6 +22,9 @@ type checkpoint struct {
 // LoadedCheckpoint returns the stamp until which the loaded log has the changes of an earlier process; 0: it has none.
 func (s *Store) LoadedCheckpoint() uint64 { return s.checkpoint.loaded }
 
+// ForgetCheckpoint is called if later records than those of the log were loaded.
+func (s *Store) ForgetCheckpoint() { s.checkpoint = checkpoint{} }
+
 // TickCheckpoint logs a checkpoint if one is due. A process that no table names logs no later one, since the leader has
 // not judged its disk yet.
 func (s *Store) TickCheckpoint() {

@@ -24,6 +24,7 @@ type store interface {
 	DoubtedDowntime() time.Duration
 	DateOf(at int64) int64
 	Discards() uint32
+	ForgetCheckpoint()
 	GiveUpLoaded()
 	DropOldHints()
 	HintSlot(h ring.Slot)

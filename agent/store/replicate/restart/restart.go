@@ -162,6 +162,7 @@ func (r *Restart) Restore(m Manifest, age time.Duration) {
 	switch {
 	case m.Crashed:
 	case !m.Logged:
+		r.store.ForgetCheckpoint() // a log that has failed before does not make this disk an old one
 		r.lease.SetSaved(ring.Store(m.Run), m.Lacks)
 	case r.journal.IsAsync(): // an async log has no id of its own
 		r.lease.SetSaved(ring.Store(m.Run), ring.SlotSet{})

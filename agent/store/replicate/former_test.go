@@ -1,0 +1,56 @@
+package replicate
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/messagetest"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/restart"
+)
+
+// nextRenew returns the lease request that a member sends next.
+func (c *trio) nextRenew(num member.Number) *ring.Renew {
+	c.t.Helper()
+	var out replica.Out
+	c.nodes[num].lease.RenewNow()
+	c.nodes[num].Tick(c.now, &out)
+	for _, m := range out.Leader {
+		if r, ok := m.(*ring.Renew); ok {
+			return r
+		}
+	}
+	c.t.Fatal("no lease is requested")
+	return nil
+}
+
+func TestFormerCopies_areReportedOnlyToLeadersThatCanReadThem(t *testing.T) {
+	t.Parallel()
+	for p, want := range map[member.Protocol]bool{member.Protocol6: false, member.Protocol7: true} {
+		c := newTrioOf(t, messagetest.TableOf(p, false))
+		c.addDisks()
+		d := ring.NewDraft(c.table)
+		d.MarkDown(3)
+		c.commit(d.Change())
+		if r := c.nextRenew(3); (r.Former != ring.SlotSet{}) != want || !want && (r.Settled != 0 || r.Loaded != 0 || r.Awaits) {
+			t.Errorf("protocol %d: %+v", p, r)
+		}
+	}
+}
+
+func TestOldDisk_isNotJudgedByALogThatASavedFileReplaces(t *testing.T) {
+	t.Parallel()
+	c := newTrioOf(t, messagetest.TableOf(member.Protocol7, false))
+	c.addDisks()
+	c.run(6 * time.Second)
+	c.rebootOne(3)
+	if c.nextRenew(3).Loaded == 0 {
+		t.Fatal("the log has no checkpoint")
+	}
+	c.nodes[3].Restart.Restore(restart.Manifest{Run: c.table.Member(3).Boot}, 0)
+	if loaded := c.nextRenew(3).Loaded; loaded != 0 {
+		t.Errorf("it reports the checkpoint %d", loaded)
+	}
+}

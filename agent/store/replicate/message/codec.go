@@ -46,6 +46,7 @@ const (
 	kindListingParts
 	kindTouchWithMargins
 	kindLastUses
+	kindPingWithSettled // since protocol 7
 )
 
 const maxID = 4 << 10
@@ -125,10 +126,10 @@ func Append(b []byte, m Message, now int64) []byte {
 	case *Committed:
 		return appendNumbers(append(b, kindCommitted), m.Lease, m.Below)
 	case *Ping:
-		if b = binary.AppendUvarint(append(b, kindPing), m.Nonce); m.Settled != 0 {
-			b = binary.AppendUvarint(b, m.Settled)
+		if m.Settled != 0 {
+			return binary.AppendUvarint(binary.AppendUvarint(append(b, kindPingWithSettled), m.Nonce), m.Settled)
 		}
-		return b
+		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
 	case *Pong:
 		if flags := codec.Flags(m.Leased, m.Alone, m.Clean, m.Unsure, m.Awaits); flags != 0 {
 			return binary.AppendUvarint(append(b, kindPongWithStanding, flags), m.Nonce)
@@ -258,12 +259,9 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 	case kindCommitted:
 		m = &Committed{r.Uvarint(), r.Uvarint()}
 	case kindPing:
-		ping := &Ping{Nonce: r.Uvarint()}
-		if m = ping; r.Len() > 0 {
-			if ping.Settled = r.Uvarint(); ping.Settled == 0 {
-				r.Failf("nothing settled, and written")
-			}
-		}
+		m = &Ping{Nonce: r.Uvarint()}
+	case kindPingWithSettled:
+		m = &Ping{Nonce: r.Uvarint(), Settled: r.Uvarint()}
 	case kindPong:
 		m = &Pong{Nonce: r.Uvarint()}
 	case kindPongWithStanding:

@@ -53,12 +53,9 @@ func smallDisks(t *testing.T, n int, session string) *site {
 // fill fills an agent's disk, and then the room that its Raft log has reserved.
 func (s *site) fill(a *agents.Agent) (free func()) {
 	s.t.Helper()
-	file := filepath.Join(s.dir, a.Name, "filler")
-	if err := os.WriteFile(file, make([]byte, 48<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
-		s.t.Fatalf("the disk is not full: %v", err)
-	}
+	free = s.keepFull(a) // the agent deletes a log of sessions that fails
 	s.writeUntilSuspended(a)
-	return func() { must(s.t, os.Remove(file)) }
+	return free
 }
 
 func (s *site) writeUntilSuspended(a *agents.Agent) {
@@ -148,8 +145,8 @@ func TestDisk_rejectsAllWrites(t *testing.T) {
 	s.holdsAll(a)
 }
 
-// keepFull fills an agent's disk, and takes all space that becomes free until the test ends.
-func (s *site) keepFull(a *agents.Agent) {
+// keepFull fills an agent's disk, and takes all space that becomes free, until free is called or the test ends.
+func (s *site) keepFull(a *agents.Agent) (free func()) {
 	s.t.Helper()
 	f, err := os.Create(filepath.Join(s.dir, a.Name, "log"))
 	must(s.t, err)
@@ -164,12 +161,15 @@ func (s *site) keepFull(a *agents.Agent) {
 		s.t.Fatalf("the disk is not full: %v", err)
 	}
 	var filling sync.WaitGroup
+	ctx, cancel := context.WithCancel(s.t.Context())
 	filling.Go(func() {
-		for ; s.t.Context().Err() == nil; <-time.After(time.Millisecond) {
+		for ; ctx.Err() == nil; <-time.After(time.Millisecond) {
 			_ = fill() // it ends with a full disk
 		}
 	})
-	s.t.Cleanup(func() { filling.Wait(); must(s.t, f.Close()) })
+	free = sync.OnceFunc(func() { cancel(); filling.Wait(); must(s.t, errors.Join(f.Close(), os.Remove(f.Name()))) })
+	s.t.Cleanup(free)
+	return free
 }
 
 // grow creates sessions of 32 KiB.

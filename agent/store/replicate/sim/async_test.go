@@ -12,6 +12,9 @@ import (
 // V24: with async logs, a crash of all members undoes only the last moments, and nobody waits for one that stays away.
 func TestSim_allMembersCrash(t *testing.T) { eachSeed(t, 4, allMembersCrash) }
 
+// V24 if the slots restart from a log that lags, and the only complete one returns later.
+func TestSim_bestLogReturnsLast(t *testing.T) { eachSeed(t, 10, bestLogReturnsLast) }
+
 // V25: a member that has stopped last and returns late replaces no newer key, and undoes no deletion.
 func TestSim_lateMember(t *testing.T) { eachSeed(t, 6, lateMember) }
 
@@ -74,6 +77,33 @@ func allMembersCrash(seed uint64) *world {
 		}
 	}
 	return o.world
+}
+
+func bestLogReturnsLast(seed uint64) *world {
+	o := newShop(scenario{seed: seed, members: 3, async: true, replicas: 2})
+	order := o.rng.Perm(3)
+	lagging, emptied, last := o.hosts[order[0]], o.hosts[order[1]], o.hosts[order[2]]
+	o.run(o.now + lastMoments)
+	lagging.disk.keepBackup()
+	o.shop()
+	o.visit(true)
+	o.visit(false)
+	o.run(o.now + lastMoments)
+	for _, h := range o.hosts {
+		h.crash(true)
+	}
+	lagging.disk.restore(lagging.disk.backups[0])
+	emptied.disk.erase()
+	o.boot(lagging)
+	o.boot(emptied)
+	o.run(o.now + o.between(10*sc, 90*sc))
+	for _, c := range o.carts[:8] {
+		if !slices.Contains(c.values, "") && o.chance(0.5) {
+			o.overwrite(c)
+		}
+	}
+	o.boot(last)
+	return o.checkCarts()
 }
 
 func lateMember(seed uint64) *world {

@@ -32,7 +32,7 @@ var mutations = []mutation{
 	{"an old disk hands off what it has served alone (S12)", "TestSim_restoredDisk", "", []edit{{"store/replicate/restart/restart.go",
 		"OldDisk {\n\t\tr.store.GiveUpLoaded()", "OldDisk {"}, {"store/replicate/side.go",
 		"n.Restart.OnSettled(m.Settled)", ""}}},
-	{"former copies are not merged (S11)", "TestSim_allMembersCrash", "", []edit{{"store/replicate/restart/former.go",
+	{"former copies are not merged (S11)", "TestSim_bestLogReturnsLast", "", []edit{{"store/replicate/restart/former.go",
 		"r.store.HintSlot(h)", ""}}},
 	{"a slot with an heir waits for its holders (S11)", "TestSim_allMembersCrash", "", []edit{{"ring/leader/restart.go",
 		"heir == nil || heir.OldDisk ||", "heir == nil || !heir.OldDisk ||"}}},

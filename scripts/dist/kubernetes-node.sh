@@ -21,15 +21,15 @@ if [ $$ != 1 ]; then
 		for group in "${groups[@]}"; do echo $BASHPID >"$group/cgroup.procs"; done
 		exec unshare --mount --pid --cgroup --uts --ipc --mount-proc --kill-child "$self" .
 	) &
-	node=$!
-	stop() {
-		kill -KILL $node 2>/dev/null || true
-		for _ in $(seq 30); do find "${groups[@]}" -depth -type d -delete 2>/dev/null && break || sleep 1; done
-	}
-	trap stop EXIT
-	trap exit TERM INT
-	wait $node
-	exit
+	node=$! status=0
+	trap : TERM INT # a signal only ends the wait
+	wait "$node" || status=$?
+	kill -KILL "$node" 2>/dev/null || true
+	for _ in $(seq 30); do
+		if find "${groups[@]}" -depth -type d -delete 2>/dev/null; then break; fi
+		sleep 1
+	done
+	exit "$status"
 fi
 
 hostname node

@@ -64,7 +64,7 @@ func (r *Restart) handOffCopies(me *ring.Member) {
 	for h := ring.Slot(0); h < ring.Slots && len(r.former) > 0; h++ {
 		switch x, ok := r.former[h]; {
 		case !ok, table.Slots[h].InSyncHas(r.view.Self()):
-		case table.Slots[h].Reset > x.epoch && !(x.isLoaded && me.OldDisk):
+		case table.Slots[h].Reset > x.epoch && (!x.isLoaded || !me.OldDisk):
 			r.store.HintSlot(h)
 		case table.Slots[h].Reset <= x.epoch && (me.MayBeAway() || table.Stalled(h)):
 			continue // No deletion settles meanwhile (E7), so a later merge undoes none.

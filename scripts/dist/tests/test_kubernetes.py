@@ -161,7 +161,8 @@ class Guide(KubernetesTest):
         with self.step("the application runs with a Redis that has a password"):
             run(self.section("The starting point")[0])
             run("""kubectl create secret generic redis --from-literal=redis-password=hunter2hunter2hunter2
-                kubectl patch deployment/redis --type=json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--requirepass hunter2hunter2hunter2"}]'
+                kubectl patch deployment/redis --type=json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/args/-",
+                    "value": "--requirepass hunter2hunter2hunter2"}]'
                 kubectl delete service/redis
                 kubectl expose deployment/redis --name=redis-master --port=6379
                 kubectl rollout status deployment/redis
@@ -297,7 +298,7 @@ class Chart(KubernetesTest):
             self.assertEqual(run([*redis, "GET", "key"]), "1")
 
         with self.step("the API server accepts all values"):
-            values = ("existingSecret=mine,replicas=5,storage.className=fast,env[0].name=A,envFrom[0].secretRef.name=s,volumes[0].name=v,secrets={tls},"
-                      "podAnnotations.a=b,podLabels.a=b,nodeSelector.a=b,priorityClassName=high,serviceAccount.name=mine,redis.enabled=true,"
-                      "networkPolicy.enabled=true,checkBeforeUpgrade=true")
+            values = ("existingSecret=mine,replicas=5,storage.className=fast,env[0].name=A,envFrom[0].secretRef.name=s,volumes[0].name=v,"
+                      "secrets={tls},podAnnotations.a=b,podLabels.a=b,nodeSelector.a=b,priorityClassName=high,serviceAccount.name=mine,"
+                      "redis.enabled=true,networkPolicy.enabled=true,checkBeforeUpgrade=true")
             run(f"helm template {'x' * 53} {CHART} --set '{values}' | kubectl create --dry-run=server --validate=strict --warnings-as-errors -f -")

@@ -42,6 +42,9 @@ func (c *clocks) init(w *world) {
 			c.minority = append(c.minority, w.hosts[i])
 		}
 	}
+	if w.backend { // a store keeps the dates of a new cluster, so most of its first members must be right too
+		c.minority = c.minority[:min(len(c.minority), (w.first()-1)/2)]
+	}
 	for _, h := range w.hosts {
 		if w.disk || w.async || w.wrongClocks && !w.backend { // dates are only as exact as the right clocks agree
 			h.wallOff /= 100
@@ -192,6 +195,14 @@ func TestSim_fewOrOldReadings(t *testing.T) {
 		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
 			t.Errorf("%v: %v", w.scenario, w.check.broken)
 		}
+	}
+}
+
+// In this seed a cluster with an external store has four members at first, so only one clock may be wrong.
+func TestSim_minorityOfTheFirstMembers(t *testing.T) {
+	t.Parallel()
+	if w := simulate(scenarioOf(108500629)); len(w.check.broken) > 0 || len(w.clocks.minority) != 1 {
+		t.Error(len(w.clocks.minority), w.check.broken)
 	}
 }
 

@@ -139,7 +139,7 @@ func (r *Replicas) check(w *Write) {
 		r.reportFirstAck(w)
 	case !r.loans.MayCommit(w.Slot):
 		// A replica that was removed may still answer reads from the record before (R2).
-	case r.Refusal(w.Slot, 0) != nil:
+	case r.Refusal(w.Slot, 0) != nil && !w.IsMerge:
 		// Replicas were removed meanwhile, and too few are left (W1).
 	default:
 		r.commit(w)

@@ -23,12 +23,10 @@ func (r *Runner) WaitForMerge(id session.ID, o *request.Op) (waits bool) {
 	return true
 }
 
-// startMerge begins the write that merges a handed-off record, if this member's own lacks anything.
+// startMerge begins the write that merges a handed-off record, if this member's own lacks anything. It needs no second
+// replica (W1): the sender may be the learner that would become one, and cannot while it has such a record.
 func (r *Runner) startMerge(o *request.Op) {
 	h, theirs := o.Slot, o.Record
-	if r.writes.committer.Refusal(h, 0) != nil { // the sender offers it again
-		return
-	}
 	e := r.records.Get(h, theirs.ID)
 	var mine *session.Update
 	if e != nil && r.store.Counts(e) {

@@ -206,6 +206,14 @@ func TestSim_aloneWithoutAWholeLog(t *testing.T) {
 	}
 }
 
+// In this seed the mode changes to refuse while a slot has only its owner, and its learner has hinted records.
+func TestSim_learnerWithHintsInRefuseMode(t *testing.T) {
+	t.Parallel()
+	if w := simulate(scenarioOf(108501401)); len(w.check.broken) > 0 {
+		t.Error(w.check.broken)
+	}
+}
+
 // Without this no failure could be reproduced.
 func TestSim_sameSeedSameRun(t *testing.T) {
 	t.Parallel()

@@ -42,9 +42,7 @@ func (c *clocks) init(w *world) {
 			c.minority = append(c.minority, w.hosts[i])
 		}
 	}
-	if w.backend { // a store keeps the dates of a new cluster, so most of its first members must be right too
-		c.minority = c.minority[:min(len(c.minority), (w.first()-1)/2)]
-	}
+	c.minority = c.minority[:min(len(c.minority), (w.first()-1)/2)] // also before a late member has joined
 	for _, h := range w.hosts {
 		if w.disk || w.async || w.wrongClocks && !w.backend { // dates are only as exact as the right clocks agree
 			h.wallOff /= 100
@@ -198,11 +196,13 @@ func TestSim_fewOrOldReadings(t *testing.T) {
 	}
 }
 
-// In this seed a cluster with an external store has four members at first, so only one clock may be wrong.
+// In these seeds a cluster has four members at first, so only one clock may be wrong.
 func TestSim_minorityOfTheFirstMembers(t *testing.T) {
 	t.Parallel()
-	if w := simulate(scenarioOf(108500629)); len(w.check.broken) > 0 || len(w.clocks.minority) != 1 {
-		t.Error(len(w.clocks.minority), w.check.broken)
+	for _, n := range []uint64{108500629, 108501403, 108502590} {
+		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 || len(w.clocks.minority) != 1 {
+			t.Errorf("%v with %d wrong clocks: %v", w.scenario, len(w.clocks.minority), w.check.broken)
+		}
 	}
 }
 

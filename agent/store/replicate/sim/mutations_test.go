@@ -204,7 +204,7 @@ var mutations = []mutation{
 	{"reads do not wait for the disk", "disk", "", []edit{{"store/replicate/answer/answer.go",
 		"\tcase o.IsNarrow:\n", "\tcase o.IsNarrow && !o.Request.Kind.Mutates():\n\t\treturn 0\n\tcase o.IsNarrow:\n"}}},
 	{"a disk that was lost counts as the one before (L3)", "disk", "", []edit{{"ring/members.go",
-		"!same && m.IsContinuedBy(next.Store)", "!same && m.Store != (Store{})"}}},
+		"!same && !c.OldDisk && m.IsContinuedBy(next.Store)", "!same && m.Store != (Store{})"}}},
 	{"changes are logged without their base", "disk", "", []edit{{"store/replicate/replica/journal.go",
 		"return h >= j.whole", "return false"}}},
 	{"a write that was not committed stays in the log", "disk", "", []edit{{"store/replicate/commit/log.go",

@@ -53,8 +53,10 @@ func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
 // beginHold is called when a member was marked down. Each relapse doubles its hold. Members of the previous release
 // cannot be tested, so their holds do not grow.
 func (c *Core) beginHold(now time.Duration, r *run) {
+	// Gossip would have missed a member that was paused or cut off for so long, so this one loses only some messages.
+	wasGossiping := r.sickAt != never && c.silence(now, r) > 4*c.p.Heard && r.missedAt <= r.asked
 	switch {
-	case !c.earnsHold(now, r, max(r.heard, r.reached)):
+	case !wasGossiping && !c.earnsHold(now, r, max(r.heard, r.reached)):
 		r.hold = 0
 	case r.isRelapse(now, &c.p) && c.table.Speaks(member.Protocol7):
 		r.hold = min(max(2*r.hold, c.p.Hold), c.p.MaxHold)

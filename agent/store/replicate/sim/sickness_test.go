@@ -31,11 +31,11 @@ func TestSim_oneSickMember(t *testing.T) {
 	eachSeed(t, 4, func(seed uint64) *world { return sickenOne(seed, &all) })
 }
 
-// In the first two seeds only large messages of a member are lost. In the third, healthy disks are slow now and then.
+// In the first three seeds only large messages of a member are lost. In the fourth, healthy disks are slow now and then.
 // In the last, a leader loses packets, and hears the others too seldom to blame itself for its own waits.
 func TestSim_sicknessThatIsHardToSee(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{9200177, 9200184, 9200208, 107000077} {
+	for _, n := range []uint64{9200177, 9200184, 108600657, 9200208, 107000077} {
 		if w := sickenOne(n, &pages{}); len(w.check.broken) > 0 {
 			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
 		}

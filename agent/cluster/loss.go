@@ -58,11 +58,17 @@ func (r Ring) LossByLeaving(ctx context.Context, force bool) api.Loss {
 
 // lossWithout returns what the removal of members loses.
 func (c *Cluster) lossWithout(t *ring.Table, names []string) ring.Loss {
-	return t.OnlyAt(func(m *ring.Member) bool { return slices.Contains(names, m.Name) }, c.runs, func(m *ring.Member) (older ring.SlotSet, present bool) {
+	loss := t.OnlyAt(func(m *ring.Member) bool { return slices.Contains(names, m.Name) }, c.runs, func(m *ring.Member) (older ring.SlotSet, present bool) {
 		known, ok := c.Roster.Member(m.ID)
 		copy(older[:], c.Roster.Condition(m.ID).Older)
 		return older, ok && known.IsPresent()
 	})
+	// A member that this agent has awaited in vain may have run longer, and changed any slot alone.
+	isMissed := slices.ContainsFunc(c.Sessions.Missed(), func(name string) bool { return slices.Contains(names, name) })
+	if isMissed && !t.Settings.Refuse && loss == (ring.Loss{}) {
+		loss.Outdated = ring.Slots
+	}
+	return loss
 }
 
 // runs reports whether gossip sees the run of a member that the table names.

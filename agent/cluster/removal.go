@@ -90,7 +90,7 @@ func (c *Cluster) cost(t *ring.Table, names []string) string {
 		return fmt.Sprintf(", which loses the sessions of %d of %d slots, and may lose the last changes in %d more", loss.Lost, ring.Slots, loss.Outdated)
 	case loss.Lost > 0:
 		return fmt.Sprintf(", which loses the sessions of %d of %d slots", loss.Lost, ring.Slots)
-	case loss.Outdated > 0, slices.ContainsFunc(c.Sessions.Missed(), func(name string) bool { return slices.Contains(names, name) }) && !t.Settings.Refuse:
+	case loss.Outdated > 0:
 		return ", which keeps the sessions that running members hold, but these may lack the last changes at " + strings.Join(names, ", ")
 	case t.Settings.Refuse:
 		return ", which loses no session"

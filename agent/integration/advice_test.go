@@ -70,7 +70,7 @@ func TestAdvice_waitsForAMinute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, append(tc.opts, agenttest.OnDisk(t.TempDir()), inMemory)...)
+				c := agenttest.NewCluster(t, 3, append([]agenttest.Option{agenttest.OnDisk(t.TempDir()), inMemory}, tc.opts...)...)
 				tc.lose(c)
 				if text := awaitAdvice(t, c, c.Member("m1"), 59*time.Second); !strings.Contains(text, tc.want) || strings.Contains(text, "users get errors") {
 					t.Errorf("%s, want %q", text, tc.want)
@@ -137,7 +137,7 @@ func TestAdvice_countsTheRealLoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, tc.members, agenttest.Expect(tc.members), agenttest.OnDisk(t.TempDir()), inMemory,
+				c := agenttest.NewCluster(t, tc.members, agenttest.Expect(tc.members), agenttest.OnDisk(t.TempDir()),
 					agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = tc.durability }))
 				names, all := c.Names(), logins{}
 				if tc.members == 2 && c.Leader() == names[0] { // the only voter is lost

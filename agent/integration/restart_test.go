@@ -76,7 +76,7 @@ func TestRestart_survivorServesAndMerges(t *testing.T) {
 	for _, how := range []string{"2 stop memory", "3 stop disk", "3 kill memory", "2 kill disk"} {
 		t.Run(how, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, int(how[0]-'0'), agenttest.OnDisk(t.TempDir()), inMemory, agenttest.Configure(func(_ string, cfg *config.Runtime) {
+				c := agenttest.NewCluster(t, int(how[0]-'0'), agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) {
 					cfg.Cluster.Durability = config.Durability(strings.Fields(how)[2])
 				}))
 				all, last := logins{}.add(t, c.Members()...), c.Other(c.Leader()).Name
@@ -163,7 +163,7 @@ func TestRestart_redisPortServesNewVisitorsIfTheLastStaysAway(t *testing.T) {
 		c.Restart(names[2], true)
 		c.WaitHealthy(time.Minute)
 		for _, name := range names {
-			dialPort(t, c, name).want("GET old; EXISTS ended; GET "+names[0]+"; GET "+names[1], "ann; 0; 1; 1")
+			dialPort(t, c, name).want("GET old; EXISTS ended; GET "+names[0]+"; GET "+names[1], "guest"+names[0]+"; 0; 1; 1") // the late agent replaces no newer key
 		}
 	})
 }

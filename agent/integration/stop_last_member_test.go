@@ -47,7 +47,7 @@ func TestStop_allAtOnce(t *testing.T) {
 				inBubble(t, func(t *testing.T) {
 					opts := []agenttest.Option{agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = durability })}
 					if durability == config.Disk {
-						opts = append(opts, agenttest.OnDisk(t.TempDir()), inMemory)
+						opts = append(opts, agenttest.OnDisk(t.TempDir()))
 					}
 					c := agenttest.NewCluster(t, n, opts...)
 					var names, ids []string

@@ -41,7 +41,7 @@ func TestWrongClock_locksNobodyOut(t *testing.T) {
 // withKeys returns a cluster with data directories and 30 keys that have 50 minutes left, and one that has a minute.
 func withKeys(t *testing.T, size int, d config.Durability) *agenttest.Cluster {
 	t.Helper()
-	c := agenttest.NewCluster(t, size, agenttest.OnDisk(t.TempDir()), inMemory, withRedisPort(nil),
+	c := agenttest.NewCluster(t, size, agenttest.OnDisk(t.TempDir()), withRedisPort(nil),
 		agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = d }))
 	p := dialPort(t, c, "m1")
 	for _, key := range numbered("key", 30) {

@@ -53,7 +53,7 @@ func scrapeRedis(t *testing.T, url string) (metrics string) {
 // No agent of the three holds every key. Redis is the control.
 func TestRedisExporter_readsAnAgent(t *testing.T) {
 	t.Parallel()
-	c, s := newCluster(t), startServer(t, "redis")
+	c, s := newCluster(t), startServer(t, "redis", "--slowlog-log-slower-than", "-1") // on a busy machine any command is slow
 	for url, e := range map[string]end{s.url(): s.end(t), "redis://" + c[0].Place.Redis(): c[0].end(t)} {
 		e.do(t, setAll(50, "v"))
 		wantAll(t, scrapeRedis(t, url), "\nredis_up 1\n", `redis_exporter_last_scrape_error{err=""} 0`, `redis_db_keys{db="db0"} 50`,

@@ -73,6 +73,13 @@ func genDelta(t *rapid.T) *Delta {
 	return d
 }
 
+func genSlotReport(t *rapid.T) (r SlotReport) {
+	for _, h := range list(t, genSlot) {
+		r.Add(h, rapid.Bool().Draw(t, "empty"), rapid.Bool().Draw(t, "idle"))
+	}
+	return r
+}
+
 func genMessage(t *rapid.T) Message {
 	switch rapid.SampledFrom([]Kind{KindRenew, KindGrant, KindNotLeader, KindTableUpdate, KindAddInSync, KindAddInSyncNo, KindReport, KindStop}).Draw(t, "kind") {
 	case KindRenew:
@@ -80,9 +87,7 @@ func genMessage(t *rapid.T) Message {
 			From: genHolder(t), ID: member.NewID(), Sent: rapid.Int64().Draw(t, "sent"), Epoch: 9,
 			Settled: rapid.Uint64().Draw(t, "settled"), Loaded: rapid.Uint64().Draw(t, "loaded"),
 			Former: SlotSet{7: 1}, Newest: rapid.Uint64().Draw(t, "newest"), Awaits: rapid.Bool().Draw(t, "awaits"),
-			Owned: list(t, func(t *rapid.T) SlotLoad {
-				return SlotLoad{genSlot(t), rapid.Bool().Draw(t, "open"), rapid.Uint32().Draw(t, "sessions"), rapid.Bool().Draw(t, "idle")}
-			}),
+			Slots: genSlotReport(t), Listed: rapid.Bool().Draw(t, "listed"),
 		}
 	case KindGrant:
 		return &Grant{To: genHolder(t), Sent: rapid.Int64().Draw(t, "sent"), Leader: 2, Term: 8, Table: genDelta(t), Stamp: rapid.Uint64().Draw(t, "stamp")}
@@ -144,7 +149,7 @@ func TestTable_encodedSize(t *testing.T) {
 
 func FuzzDecodeMessage(f *testing.F) {
 	for _, m := range []Message{
-		&Renew{From: Incarnation{Num: 1}, Owned: []SlotLoad{{Slot: 5, Sessions: 8}}},
+		&Renew{From: Incarnation{Num: 1}, Slots: SlotReport{Open: SlotSet{5: 3}, Idle: SlotSet{5: 1}}}, &Renew{Slots: SlotReport{Open: SlotSet{5: 3}}, Listed: true},
 		&Grant{Table: &Delta{Slots: []SlotChange{{Slot: 2, State: SlotState{InSync: []Incarnation{{Num: 4}}}}}}},
 		&NotLeader{Hint: "x"}, &TableUpdate{Table: &Delta{Members: []Member{{State: Up}}}}, &AddInSync{Slots: []Candidate{{Slot: 1}}},
 		&AddInSyncNo{}, &Report{Slow: []Incarnation{{Num: 2}}, Unreachable: []Unreachable{{Refused: true}}}, &Stop{Leave: true}, &Stop{Leave: true, Done: true},

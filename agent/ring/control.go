@@ -19,7 +19,9 @@ type Renew struct {
 	Epoch Epoch // of the sender's table, so that the answer carries only what is new
 	Store Store
 	Lacks SlotSet // the slots that Store does not hold
-	Owned []SlotLoad
+	Slots SlotReport
+	// Listed has Slots encoded as a list, which a leader of Protocol6 can read.
+	Listed bool
 	// Stamp is below all that the sender will give to writes. Hinted says that it holds records which
 	// their owners may lack.
 	Stamp  uint64
@@ -40,12 +42,22 @@ type Renew struct {
 	Awaits bool
 }
 
-// SlotLoad is what an owner reports about one slot.
-type SlotLoad struct {
-	Slot     Slot
-	Open     bool   // activated under the present slot epoch
-	Sessions uint32 // living sessions
-	Idle     bool   // no request for the last minute
+// SlotReport is what an owner reports about its slots.
+type SlotReport struct {
+	Open  SlotSet // activated under the present slot epoch
+	Empty SlotSet // open, and without living sessions
+	Idle  SlotSet // open, and without a request for the last minute
+}
+
+// Add adds an open slot.
+func (r *SlotReport) Add(h Slot, empty, idle bool) {
+	r.Open.Add(h)
+	if empty {
+		r.Empty.Add(h)
+	}
+	if idle {
+		r.Idle.Add(h)
+	}
 }
 
 // LeaseTime is how long a lease lasts in refuse mode. Its holder counts from when it sent the Renew, the

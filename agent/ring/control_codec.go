@@ -3,7 +3,6 @@ package ring
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
@@ -82,7 +81,7 @@ func DecodeMessage(b []byte) (Message, error) {
 var decoders = map[Kind]func(reader) Message{
 	KindRenew: func(r reader) Message {
 		m := &Renew{From: r.incarnation(), ID: r.id(), Sent: int64(r.Uvarint()), Epoch: r.epoch()}
-		has := r.Flags(7)
+		has := r.Flags(8)
 		if m.Hinted = has&8 != 0; has&4 != 0 {
 			if m.Stamp, m.Forgotten = r.Uvarint(), r.Uvarint(); m.Stamp == 0 {
 				r.Failf("no stamp, and marked")
@@ -109,14 +108,10 @@ var decoders = map[Kind]func(reader) Message{
 			}
 			m.Newest = r.Uvarint()
 		}
-		n := r.Count(3)
-		m.Owned = slices.Grow(m.Owned, n)
-		for range n {
-			s := SlotLoad{Slot: r.slot()}
-			f := r.Flags(2)
-			s.Open, s.Idle = f&1 != 0, f&2 != 0
-			s.Sessions = uint32(r.UpTo(math.MaxUint32))
-			m.Owned = append(m.Owned, s)
+		if m.Listed = has&128 == 0; m.Listed {
+			m.Slots = r.slotList()
+		} else {
+			m.Slots = SlotReport{ReadSlotSet(r.Reader), ReadSlotSet(r.Reader), ReadSlotSet(r.Reader)}
 		}
 		return m
 	},
@@ -171,7 +166,7 @@ func (m *Renew) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(m.Sent))
 	b = binary.AppendUvarint(b, uint64(m.Epoch))
 	hasPast, hasFormer := m.Settled != 0 || m.Loaded != 0, m.Former != (SlotSet{})
-	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}), m.Stamp != 0, m.Hinted, hasPast, hasFormer, m.Awaits)); m.Stamp != 0 {
+	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}), m.Stamp != 0, m.Hinted, hasPast, hasFormer, m.Awaits, !m.Listed)); m.Stamp != 0 {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Stamp), m.Forgotten)
 	}
 	if m.Store != (Store{}) {
@@ -186,13 +181,31 @@ func (m *Renew) append(b []byte) []byte {
 	if hasFormer {
 		b = binary.AppendUvarint(append(b, m.Former[:]...), m.Newest)
 	}
-	b = binary.AppendUvarint(b, uint64(len(m.Owned)))
-	for _, s := range m.Owned {
-		b = binary.AppendUvarint(b, uint64(s.Slot))
-		b = append(b, codec.Flags(s.Open, s.Idle))
-		b = binary.AppendUvarint(b, uint64(s.Sessions))
+	if m.Listed {
+		return appendSlotList(b, &m.Slots)
+	}
+	return AppendSlotSet(AppendSlotSet(AppendSlotSet(b, &m.Slots.Open), &m.Slots.Empty), &m.Slots.Idle)
+}
+
+// appendSlotList writes a report as Protocol6 does. Its leader asks of the number of sessions only whether it is zero.
+func appendSlotList(b []byte, report *SlotReport) []byte {
+	open := slices.Collect(report.Open.All())
+	b = binary.AppendUvarint(b, uint64(len(open)))
+	for _, h := range open {
+		b = append(binary.AppendUvarint(b, uint64(h)), codec.Flags(true, report.Idle.Has(h)))
+		b = codec.AppendBool(b, !report.Empty.Has(h))
 	}
 	return b
+}
+
+func (r reader) slotList() (report SlotReport) {
+	for range r.Count(3) {
+		h, flags, sessions := r.slot(), r.Flags(2), r.Uvarint()
+		if flags&1 != 0 {
+			report.Add(h, sessions == 0, flags&2 != 0)
+		}
+	}
+	return report
 }
 
 func (m *Grant) append(b []byte) []byte {

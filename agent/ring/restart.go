@@ -6,15 +6,6 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
-// SlotSet is a set of slots, one bit each.
-type SlotSet [Slots / 8]byte
-
-// Add adds a slot.
-func (s *SlotSet) Add(h Slot) { s[h/8] |= 1 << (h % 8) }
-
-// Has reports whether the set contains a slot.
-func (s *SlotSet) Has(h Slot) bool { return s[h/8]&(1<<(h%8)) != 0 }
-
 // IsContinuedBy reports whether a process that has found this store holds what the member's run
 // held. Sessions that a run saved at its stop have its boot as their store id.
 func (m *Member) IsContinuedBy(s Store) bool {

@@ -67,18 +67,19 @@ type requests struct {
 // run is what the leader knows of a member's present run, in this term.
 type run struct {
 	incarnation ring.Incarnation
-	added       time.Duration // when this agent first saw it in the table
-	heard       time.Duration // when its last message came
-	asked       time.Duration // when its last Renew came
-	reached     time.Duration // when it last answered a probe
-	idle        bool          // it asks less often for its lease
-	renew       *ring.Renew   // arrived since the last quorum round started
-	leaseEnd    time.Duration // its last lease is over by then
-	stamp       uint64        // of its last Renew,
-	stampAt     time.Duration // which came then
-	hinted      bool          // and said this
-	epoch       ring.Epoch    // of its table, by its last message
-	sent        ring.Epoch    // of the newest table sent to it
+	added       time.Duration   // when this agent first saw it in the table
+	heard       time.Duration   // when its last message came
+	asked       time.Duration   // when its last Renew came
+	reached     time.Duration   // when it last answered a probe
+	idle        bool            // it asks less often for its lease
+	renew       *ring.Renew     // arrived since the last quorum round started
+	leaseEnd    time.Duration   // its last lease is over by then
+	stamp       uint64          // of its last Renew,
+	stampAt     time.Duration   // which came then
+	hinted      bool            // and said this
+	epoch       ring.Epoch      // of its table, by its last Renew
+	slots       ring.SlotReport // under that table
+	sent        ring.Epoch      // of the newest table sent to it
 	sentAt      time.Duration
 	evidence
 	sickness
@@ -106,9 +107,6 @@ type stored struct {
 type slotTimes struct {
 	since   [ring.Slots]time.Duration // owner and home unchanged
 	stalled [ring.Slots]time.Duration // never: is not
-	load    [ring.Slots]ring.SlotLoad
-	from    [ring.Slots]ring.Incarnation // the process that reported load,
-	epoch   [ring.Slots]ring.Epoch       // and with which table
 }
 
 // New returns the core of one term. The driver's first event is the ViewChanged that it

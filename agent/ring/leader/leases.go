@@ -38,13 +38,14 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 	}
 	r.idle, r.asked = now-r.heard > idleGap, now
 	c.settlement.forgotten = max(c.settlement.forgotten, m.Forgotten)
+	c.dirty = c.dirty || m.Slots != r.slots || m.Epoch != r.epoch
+	r.slots = m.Slots
 	if r.heard, r.epoch = now, m.Epoch; m.Stamp > r.stamp { // else the network has delayed it
 		r.stamp, r.stampAt, r.hinted = m.Stamp, now, m.Hinted
 	}
 	if m.Epoch < r.sent && now-r.sentAt > ring.LeaseTime/5 {
 		r.sent = m.Epoch // it was lost
 	}
-	c.recordLoads(m)
 	if c.table.Member(m.From.Num).State == ring.Down {
 		c.sendTable(m)
 		c.dirty = true
@@ -62,21 +63,6 @@ func (c *Core) sendTable(m *ring.Renew) {
 		to.Addr = s.Addr
 	}
 	c.do(Send{to, &ring.TableUpdate{Table: c.table.Since(m.Epoch)}})
-}
-
-// recordLoads records what an owner reports about its slots.
-func (c *Core) recordLoads(m *ring.Renew) {
-	for _, l := range m.Owned {
-		if l.Slot >= ring.Slots || c.table.Slots[l.Slot].Owner != m.From.Num {
-			continue
-		}
-		was := c.slots.load[l.Slot]
-		fresh := c.slots.from[l.Slot] != m.From || c.slots.epoch[l.Slot] < c.table.Slots[l.Slot].Changed
-		if fresh || was.Open != l.Open || was.Idle != l.Idle || (was.Sessions == 0) != (l.Sessions == 0) {
-			c.dirty = true
-		}
-		c.slots.load[l.Slot], c.slots.from[l.Slot], c.slots.epoch[l.Slot] = l, m.From, m.Epoch
-	}
 }
 
 // verify starts a quorum round for the Renews that wait, at most one at a time. Members

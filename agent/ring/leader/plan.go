@@ -122,13 +122,9 @@ func (c *Core) observe(now time.Duration) {
 		s := &c.table.Slots[h]
 		v := &c.observed.Slots[h]
 		*v = ring.SlotView{Stable: now-c.slots.since[h] >= c.p.Stable}
-		if o := c.table.Member(s.Owner); o == nil || c.slots.from[h] != o.Incarnation() {
-			continue
+		if r := c.run(s.Owner); r != nil {
+			v.Open, v.Empty, v.Idle = r.slots.Open.Has(h) && r.epoch >= s.Changed, r.slots.Empty.Has(h), r.slots.Idle.Has(h)
 		}
-		l := c.slots.load[h]
-		v.Open = l.Open && c.slots.epoch[h] >= s.Changed
-		v.Empty = v.Open && l.Sessions == 0
-		v.Idle = v.Open && l.Idle
 	}
 }
 

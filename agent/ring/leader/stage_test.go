@@ -232,8 +232,8 @@ func (s *stage) renew(i int) {
 	if m := p.table.ByID(p.ID); m != nil {
 		r.From.Num = m.Num
 		for h := range ring.Slot(ring.Slots) {
-			if p.table.Slots[h].Owner == m.Num {
-				r.Owned = append(r.Owned, ring.SlotLoad{Slot: h, Open: !p.closed[h], Sessions: p.sessions, Idle: !p.busy})
+			if p.table.Slots[h].Owner == m.Num && !p.closed[h] {
+				r.Slots.Add(h, p.sessions == 0, !p.busy)
 			}
 		}
 	}

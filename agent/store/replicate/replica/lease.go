@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -73,7 +72,7 @@ func (l *Lease) Tick(operations uint64) {
 
 // isRepetition reports whether a request tells the leader nothing that the one before did not.
 func isRepetition(a, b *ring.Renew) bool {
-	return a.From == b.From && a.Epoch == b.Epoch && a.Store == b.Store && a.Hinted == b.Hinted && slices.Equal(a.Owned, b.Owned)
+	return a.From == b.From && a.Epoch == b.Epoch && a.Store == b.Store && a.Hinted == b.Hinted && a.Slots == b.Slots
 }
 
 // idleAfter is when a slot counts as idle after the last use of a session in it.
@@ -84,7 +83,7 @@ func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.view.self.Num, Boot: l.view.Boot}, ID: l.view.ID, Sent: l.view.now.Mono, Epoch: l.view.table.Epoch, Store: l.store.Journal.Store(),
 		Stamp: l.store.LeastStamp(), Hinted: l.store.Records.Hinted() > 0, Forgotten: l.store.Absence.forgotten,
-		Loaded: l.store.checkpoint.loaded, Former: l.former, Newest: l.newest, Awaits: l.awaits,
+		Loaded: l.store.checkpoint.loaded, Former: l.former, Newest: l.newest, Awaits: l.awaits, Listed: !l.view.table.Speaks(member.Protocol7),
 	}
 	if l.view.table.Speaks(member.Protocol7) || r.Loaded != 0 {
 		r.Settled = l.store.Absence.settled
@@ -93,14 +92,10 @@ func (l *Lease) renewal() *ring.Renew {
 		r.Store, r.Lacks = l.saved, l.lacks
 	}
 	for h := range ring.Slot(ring.Slots) {
-		if !l.view.Owns(h) {
-			continue
+		if l.view.Owns(h) && l.view.IsOpen(h) {
+			newest := l.store.Records.Newest(h)
+			r.Slots.Add(h, l.store.Records.Live(h) == 0, newest == nil || l.view.now.Since(newest.Used) > idleAfter)
 		}
-		newest := l.store.Records.Newest(h)
-		r.Owned = append(r.Owned, ring.SlotLoad{
-			Slot: h, Open: l.view.IsOpen(h), Sessions: uint32(l.store.Records.Live(h)),
-			Idle: newest == nil || l.view.now.Since(newest.Used) > idleAfter,
-		})
 	}
 	return r
 }

@@ -182,18 +182,15 @@ func (c *checker) checkOpenSlots(h *host, m ring.Message) {
 	if !ok {
 		return
 	}
-	for _, s := range r.Owned {
-		if !s.Open {
-			continue
+	for slot := range r.Slots.Open.All() {
+		epoch := h.node.Table().Slots[slot].Epoch
+		if c.active[slot] == nil {
+			c.active[slot] = map[uint64]ring.Incarnation{}
 		}
-		epoch := h.node.Table().Slots[s.Slot].Epoch
-		if c.active[s.Slot] == nil {
-			c.active[s.Slot] = map[uint64]ring.Incarnation{}
+		if was, ok := c.active[slot][epoch]; ok && was != r.From {
+			c.fail("V4: slot %d is open at %v and %v in slot epoch %d", slot, was, r.From, epoch)
 		}
-		if was, ok := c.active[s.Slot][epoch]; ok && was != r.From {
-			c.fail("V4: slot %d is open at %v and %v in slot epoch %d", s.Slot, was, r.From, epoch)
-		}
-		c.active[s.Slot][epoch] = r.From
+		c.active[slot][epoch] = r.From
 	}
 }
 

@@ -228,8 +228,8 @@ func (n *network) relay(from, to int, m ring.Message, f func()) {
 	w, size := n.w, 0
 	if n.sick[from][to].name != "" { // a real cluster uses all slots
 		size = len(ring.AppendMessage(nil, m))
-		if r, ok := m.(*ring.Renew); ok && !w.allSlots {
-			size += 50 * 4 * len(r.Owned)
+		if _, ok := m.(*ring.Renew); ok && !w.allSlots {
+			size += 3 * len(ring.SlotSet{}) / w.members
 		}
 	}
 	if n.linked(from, to) {

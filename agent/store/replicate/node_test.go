@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -21,11 +20,6 @@ func TestNode_isIdleWithoutWork(t *testing.T) {
 	id := c.create(0)
 	c.run(time.Second)
 	idle(true, "nobody asks it anything")
-	for h := range ring.Slot(ring.Slots) {
-		if at := c.nodes[1].replicated().repairs.Next(h); c.nodes[1].IsOpen(h) && at%1e9 != 0 {
-			t.Fatalf("slot %d is compared at %d, not with the others of that second", h, at)
-		}
-	}
 	c.between(true, []member.Number{1}, []member.Number{2, 3})
 	c.start(1, set(id, "a", "1"))
 	c.run(100 * time.Millisecond)

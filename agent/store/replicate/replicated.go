@@ -79,6 +79,10 @@ func (r *replicated) receive(from ring.Incarnation, m any) {
 	case *message.Committed:
 		r.borrower.OnCommitted(from, m)
 
+	case *message.Digest:
+		r.repairs.OnDigest(from, m)
+	case *message.DigestDiffers:
+		r.repairs.CompareSoon(&m.Slots)
 	case *message.Compare:
 		r.copies.OnCompare(from, m)
 	case *message.Listing:
@@ -156,6 +160,7 @@ func (r *replicated) onTable(old *ring.Table, me *ring.Member) {
 		r.retirement.ObeyDiscards(me.Discards, old)
 	}
 	r.loans.OnTable(old)
+	r.lender.OnTable()
 	r.borrower.OnTable(old)
 }
 
@@ -180,7 +185,6 @@ func (r *replicated) onSlot(h ring.Slot, event slotEvent, old *ring.SlotState) {
 			r.catchUps.Stagger(h)
 		}
 	case slotOpened:
-		r.repairs.Schedule(h)
 		r.catchUps.OnShort(h)
 	}
 }
@@ -216,6 +220,7 @@ func (r *replicated) tick() {
 			r.repairs.Tick(h)
 		}
 	}
+	r.repairs.TickDigests()
 	r.expiry.Tick()
 	r.eviction.Evict()
 	r.retirement.Tick()

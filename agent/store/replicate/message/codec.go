@@ -47,6 +47,9 @@ const (
 	kindTouchWithMargins
 	kindLastUses
 	kindPingWithSettled // since protocol 7
+	kindReadLeaseWithBase
+	kindDigest
+	kindDigestDiffers
 )
 
 const maxID = 4 << 10
@@ -75,6 +78,10 @@ func Append(b []byte, m Message, now int64) []byte {
 		return b
 	case *RecordAck:
 		return session.AppendVersion(codec.AppendBytes(appendSlotEpoch(append(b, kindRecordAck), m.SlotEpoch), m.ID), m.Version)
+	case *Digest:
+		return appendDigest(append(b, kindDigest), m)
+	case *DigestDiffers:
+		return ring.AppendSlotSet(append(b, kindDigestDiffers), &m.Slots)
 	case *Compare:
 		return appendCompare(b, m)
 	case *Listing:
@@ -122,7 +129,7 @@ func Append(b []byte, m Message, now int64) []byte {
 	case *ReadReport:
 		return appendReport(append(b, kindReadReport), m)
 	case *ReadLease:
-		return appendLease(append(b, kindReadLease), m)
+		return appendLease(b, m)
 	case *Committed:
 		return appendNumbers(append(b, kindCommitted), m.Lease, m.Below)
 	case *Ping:
@@ -205,6 +212,10 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = a
 	case kindRecordAck:
 		m = &RecordAck{readSlotEpoch(r), ReadID(r), session.ReadVersion(r)}
+	case kindDigest:
+		m = readDigest(r)
+	case kindDigestDiffers:
+		m = &DigestDiffers{ring.ReadSlotSet(r)}
 	case kindCompare, kindCompareParts:
 		m = readCompare(r, kind)
 	case kindListing, kindListingParts:
@@ -255,7 +266,9 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 	case kindReadReport:
 		m = readReport(r)
 	case kindReadLease:
-		m = readLease(r)
+		m = readLease(r, 0)
+	case kindReadLeaseWithBase:
+		m = readLease(r, r.Uvarint())
 	case kindCommitted:
 		m = &Committed{r.Uvarint(), r.Uvarint()}
 	case kindPing:

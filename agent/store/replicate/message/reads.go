@@ -13,6 +13,7 @@ import (
 type ReadReport struct {
 	Number uint64 // Reports count from 1, so that the owner ignores a late one.
 	Asked  int64  // Unless it is zero, the replica asks for a lease from this time on its own clock.
+	Have   uint64 // the last lease that it has taken under its present table, or zero
 	Uses   []Use
 }
 
@@ -27,6 +28,8 @@ type ReadLease struct {
 	Committed
 	Table ring.Epoch
 	Until int64 // on the replica's clock
+	// Unless Base is zero, Slots has only the slots that have changed since that lease.
+	Base  uint64
 	Slots []LeasedSlot
 }
 
@@ -36,6 +39,7 @@ type LeasedSlot struct {
 	Sum     uint64        // of the committed records
 	Pending uint64        // the number of the last pending write, or zero
 	Touched time.Duration // since a session other than a key was last touched
+	Dropped bool          // The lease does not cover the slot. Only a lease with a Base lists such a slot.
 }
 
 // Committed tells the holder of a lease that all writes below a number are committed (R3).

@@ -65,5 +65,9 @@ func Samples(id session.ID) []message.Message {
 		&message.Handoff{SlotEpoch: at, Update: &session.Update{ID: id, Full: rec, Left: time.Second, Latest: 2 * time.Second}},
 		&message.Handoff{SlotEpoch: at, Update: &session.Update{ID: id, Full: rec, Left: time.Second, Idle: 3 * time.Second}},
 		&message.LastUses{Items: []message.LastUse{{Slot: 5, ID: id, Idle: time.Second}}},
+		&message.ReadReport{Number: 2, Asked: 3, Have: 1, Uses: []message.Use{}},
+		&message.ReadLease{Committed: message.Committed{Lease: 2, Below: 2}, Table: 1, Until: 4, Base: 1, Slots: []message.LeasedSlot{{Slot: 5, Dropped: true}}},
+		&message.Digest{Slots: ring.SlotSet{0: 32, 127: 1}, Sums: [message.DigestGroups]uint64{5: 9, 24: 10}},
+		&message.DigestDiffers{Slots: ring.SlotSet{0: 32}},
 	}
 }

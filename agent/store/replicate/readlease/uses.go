@@ -26,8 +26,14 @@ func (b *Borrower) Tick() {
 	for _, l := range b.leases {
 		if l.asked != 0 && b.view.Now().Since(l.asked) >= length(b.view) {
 			l.asked = 0
-			b.report(l, &message.ReadReport{})
+			b.reportUses(l)
 		}
+	}
+}
+
+func (b *Borrower) reportUses(l *lease) {
+	if len(l.used) > 0 {
+		b.report(l, &message.ReadReport{})
 	}
 }
 

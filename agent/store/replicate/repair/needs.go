@@ -17,6 +17,7 @@ import (
 type records interface {
 	Get(h ring.Slot, id session.ID) *session.Entry
 	InParts(h ring.Slot, has func(session.Part) bool) iter.Seq[*session.Entry]
+	Sum(h ring.Slot) uint64
 }
 
 type store interface {

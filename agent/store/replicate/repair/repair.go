@@ -1,7 +1,7 @@
 package repair
 
 import (
-	"slices"
+	"math"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -23,57 +23,49 @@ type Repairs struct {
 	transfers Transfers
 	catchUps  CatchUps
 
-	next       [ring.Slots]int64        // when each slot is compared
-	nextPart   [ring.Slots]session.Part // from which part on, if it is large
-	divergence uint64
+	nextDigests int64
+	next        [ring.Slots]int64        // when each slot is compared
+	nextPart    [ring.Slots]session.Part // from which part on, if it is large
+	divergence  uint64
 }
+
+// never is the time of a comparison for which there is no reason.
+const never = math.MaxInt64
 
 // New returns the repairs of a member.
 func New(b replica.Base, changes *Changes, writes Writes, transfers Transfers, catchUps CatchUps) *Repairs {
-	return &Repairs{
+	r := &Repairs{
 		view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step,
 		changes: changes, writes: writes, transfers: transfers, catchUps: catchUps,
 	}
+	for h := range r.next {
+		r.next[h] = never
+	}
+	return r
 }
 
 // Divergence counts the differences that were found between in-sync replicas.
 func (r *Repairs) Divergence() uint64 { return r.divergence }
 
-// Schedule has a slot compared after Params.Repair, give or take a third. All slots of one second are compared
-// together, so that an idle member wakes up less often.
-func (r *Repairs) Schedule(h ring.Slot) {
-	after := int64(float64(r.view.Params.Repair) * (2 + 2*r.step.Rand().Float64()) / 3)
-	r.ScheduleAt(h, (r.view.Now().Mono+after)/1e9*1e9)
-}
-
 // ScheduleAt has a slot compared at some time.
 func (r *Repairs) ScheduleAt(h ring.Slot, at int64) { r.next[h] = at }
-
-// Next returns that time.
-func (r *Repairs) Next(h ring.Slot) int64 { return r.next[h] }
 
 // Cancel ends a slot's comparison.
 func (r *Repairs) Cancel(h ring.Slot) { r.changes.slots[h] = nil }
 
-// Tick begins to compare an open slot if it is time: with its in-sync replicas, and a learner that has everything.
+// Tick begins to compare an open slot if it is time.
 func (r *Repairs) Tick(h ring.Slot) {
 	if r.next[h] > r.view.Now().Mono {
 		return
 	}
-	r.Schedule(h)
+	r.next[h] = never
 	r.Cancel(h)
-	if !r.view.FollowsTable() {
-		return
-	}
-	to := slices.Clone(r.view.Table().Slots[h].InSync)
-	if learner := r.completeLearner(h); learner != nil {
-		to = append(to, learner.To)
-	}
-	if len(to) == 1 {
+	to := r.replicasOf(h)
+	if len(to) == 0 {
 		return
 	}
 	tag := r.step.NextSeq()
-	r.changes.slots[h] = &comparison{tag: tag, left: len(to) - 1, changed: map[session.ID]bool{}}
+	r.changes.slots[h] = &comparison{tag: tag, left: len(to), changed: map[session.ID]bool{}}
 	r.writes.EachWriting(h, func(id session.ID) { r.changes.Add(h, id) })
 	r.transfers.EachMissed(h, func(_ member.Number, id session.ID) { r.changes.Add(h, id) })
 	span := r.store.NextSpan(h, r.nextPart[h])
@@ -82,6 +74,22 @@ func (r *Repairs) Tick(h ring.Slot) {
 	for _, x := range to {
 		r.peers.SendBulk(x, compare)
 	}
+}
+
+// replicasOf returns the others that must have the same records: in-sync replicas, and a learner that has everything.
+func (r *Repairs) replicasOf(h ring.Slot) (all []ring.Incarnation) {
+	if !r.view.FollowsTable() {
+		return nil
+	}
+	for _, x := range r.view.Table().Slots[h].InSync {
+		if x != r.view.Self() {
+			all = append(all, x)
+		}
+	}
+	if learner := r.completeLearner(h); learner != nil {
+		all = append(all, learner.To)
+	}
+	return all
 }
 
 func (r *Repairs) completeLearner(h ring.Slot) *catchup.Learner {

@@ -136,7 +136,7 @@ func (n *network) post(h *host, l packet) {
 		return
 	}
 	_, once := l.what.(*message.Forward)
-	n.deliverOnce(h.idx, to, l.lane, len(l.bytes), once, func() {
+	arrive := func() {
 		r := w.hosts[to]
 		if !r.up || r.boot != l.to.Boot {
 			return // the connection was to another process
@@ -157,7 +157,18 @@ func (n *network) post(h *host, l packet) {
 		r.step(func(t replica.Time, out *replica.Out) { r.node.Receive(t, l.from, l.epoch, msg, out) })
 		clear(b) // nothing may keep memory of the message
 		n.decoder.Reset()
-	})
+	}
+	deliver := func() { n.deliverOnce(h.idx, to, l.lane, len(l.bytes), once, arrive) }
+	switch l.what.(type) {
+	case *message.ReadLease, *message.ReadReport:
+		if w.lossyLeases && w.chance(0.3) { // a later copy, which others overtake
+			w.at(w.between(10*ms, 600*ms), -1, deliver)
+		}
+		if w.lossyLeases && w.chance(0.3) {
+			return
+		}
+	}
+	deliver()
 }
 
 // reachable reports whether the sender would have a connection. Like a connection attempt, it

@@ -19,7 +19,7 @@ var (
 	seeds  = flag.Int("seeds", 60, "how many seeds TestSim runs")
 	seed   = flag.Uint64("seed", 1, "the first seed")
 	most   = flag.Int("failures", 3, "after how many failing seeds TestSim stops")
-	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, async, memory, store, absence, short queues, short steps, settings, margins, claims or clocks: only seeds of that kind")
+	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, async, memory, store, absence, short queues, short steps, settings, margins, claims, clocks or lossy leases: only seeds of that kind")
 	length = flag.Duration("length", 15*time.Second, "simulated time with load and faults")
 )
 
@@ -73,6 +73,7 @@ func scenarioOf(seed uint64) scenario {
 	s.claims = one(3)
 	s.wrongClocks = one(4) || s.disk && one(2)
 	s.async = !s.disk && !s.backend && one(2)
+	s.lossyLeases = one(3)
 	return s
 }
 

@@ -54,6 +54,7 @@ type scenario struct {
 	alwaysLoad      bool          // and are loaded for each request
 	syncEverySecond bool          // fsync = "everysec": a power failure loses the last writes
 	wrongClocks     bool          // those of a minority are hours off, and jump
+	lossyLeases     bool          // many read leases and their requests are lost, repeated or late
 	replicas        uint8         // beside the owner
 	shortSteps      bool          // slots with a few records count as large
 	tombstoneRoom   int64         // and half as much for sessions; 0: neither has a limit
@@ -105,6 +106,9 @@ func (s scenario) String() string {
 	}
 	if s.wrongClocks {
 		mode += ", clocks"
+	}
+	if s.lossyLeases {
+		mode += ", lossy leases"
 	}
 	return fmt.Sprintf("seed %d (%s, %d members)", s.seed, mode, s.members)
 }

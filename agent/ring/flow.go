@@ -16,6 +16,8 @@ const perMember = 32
 type Observed struct {
 	Slots  [Slots]SlotView
 	Reaped map[member.Number]bool // down longer than Settings.ReapAfter
+	// Arriving says that more members may be about to join, so that shares would soon change again.
+	Arriving bool
 }
 
 // SlotView is what the leader knows of one slot.

@@ -12,7 +12,7 @@ type share struct {
 	num             member.Number
 	weight          int
 	current, target int
-	forced          bool // its busy slots move too
+	forced          bool // it drains or leaves, or was down for too long
 }
 
 // homeTakers returns the members that get homes: those that are up and do not drain, in ring
@@ -86,8 +86,8 @@ func divide(all []share, at []int, n int) {
 }
 
 // PlanHomes plans which slots get another home, so that every member has its share
-// (rule L9), and reports whether all have. It moves as few as possible, empty slots first, then
-// idle ones; busy ones only from members that drain or leave, or when an operator asked.
+// (rule L9), and reports whether all have. It moves as few as possible: empty slots first, then
+// idle ones, then busy ones. While members are arriving, it only moves those of members that drain or leave.
 //
 // Homes that an operator placed stay until a member comes or goes.
 func (d *Draft) PlanHomes(seen *Observed) (even bool) {
@@ -111,13 +111,12 @@ func (d *Draft) PlanHomes(seen *Observed) (even bool) {
 		if surplus <= 0 {
 			continue
 		}
-		for _, h := range d.movable(from.num, from.forced, seen) {
-			if surplus == 0 {
-				break
-			}
+		for _, h := range d.cheapest(from.num, surplus, seen) {
+			// Only its owner's last report says that a slot is as cheap to move as it seems.
+			isReady := !seen.Arriving && d.t.Slots[h].Owner == from.num && seen.Slots[h].Open
 			to := neediest(shares, room)
-			if to == nil {
-				break
+			if to == nil || !isReady && !from.forced {
+				continue
 			}
 			d.rehome(h, to.num)
 			to.current++
@@ -140,9 +139,8 @@ func neediest(shares []share, room map[member.Number]int) (best *share) {
 	return best
 }
 
-// movable returns the slots that can get another home, best first: empty, idle, busy. Unless
-// any is set, only those that their home owns and serves, and none that is busy.
-func (d *Draft) movable(num member.Number, any bool, seen *Observed) []Slot {
+// cheapest returns up to n slots of a home, those first whose move disturbs least: empty, idle, busy.
+func (d *Draft) cheapest(home member.Number, n int, seen *Observed) []Slot {
 	grade := func(h Slot) int {
 		switch v := &seen.Slots[h]; {
 		case v.Empty:
@@ -154,19 +152,17 @@ func (d *Draft) movable(num member.Number, any bool, seen *Observed) []Slot {
 	}
 	var out []Slot
 	for h := range Slot(Slots) {
-		s := &d.t.Slots[h]
-		if s.Home != num || !any && (s.Owner != num || !seen.Slots[h].Open || grade(h) == 2) {
-			continue
+		if d.t.Slots[h].Home == home {
+			out = append(out, h)
 		}
-		out = append(out, h)
 	}
 	slices.SortStableFunc(out, func(a, b Slot) int {
 		return cmp.Or(cmp.Compare(grade(a), grade(b)), cmp.Compare(b, a))
 	})
-	return out
+	return out[:min(max(n, 0), len(out))]
 }
 
-// Rebalance plans that every member has its share at once, busy slots included, as an operator
+// Rebalance plans that every member has its share at once, as an operator
 // asked. It returns how many slots get another home. All changes are in one entry, so that
 // later leaders need not remember the rest. Sessions follow a few slots at a time (L10).
 func (d *Draft) Rebalance(seen *Observed) (moved int) {
@@ -177,14 +173,13 @@ func (d *Draft) Rebalance(seen *Observed) (moved int) {
 		room[s.num] = Slots
 	}
 	for _, from := range shares {
-		for _, h := range d.movable(from.num, true, seen) {
+		for _, h := range d.cheapest(from.num, from.current-from.target, seen) {
 			to := neediest(shares, room)
-			if from.current <= from.target || to == nil {
+			if to == nil {
 				break
 			}
 			d.rehome(h, to.num)
 			to.current++
-			from.current--
 			moved++
 		}
 	}
@@ -198,8 +193,7 @@ func (d *Draft) MoveHomes(n int, from, to member.Number, seen *Observed) int {
 	if d.member(from) == nil || d.member(to) == nil || d.member(to).Witness || from == to {
 		return 0
 	}
-	moved := d.movable(from, true, seen)
-	moved = moved[:min(max(n, 0), len(moved))]
+	moved := d.cheapest(from, n, seen)
 	for _, h := range moved {
 		d.rehome(h, to)
 	}
@@ -225,6 +219,24 @@ func (d *Draft) placed(shares []share) bool {
 		}
 	}
 	return len(shares) > 0
+}
+
+// Moving returns how many slots still have to move: to their wanted owner, or to a member that lacks its share of homes.
+func (t *Table) Moving() (slots int) {
+	for h := range Slot(Slots) {
+		if want := t.Want(h); !t.Stalled(h) && len(want) > 0 && want[0] != t.Slots[h].Owner {
+			slots++
+		}
+	}
+	d := NewDraft(t)
+	if shares := d.shares(nil); !d.placed(shares) {
+		for _, s := range shares {
+			if !s.forced { // the slots of the others have another wanted owner
+				slots += max(s.current-s.target, 0)
+			}
+		}
+	}
+	return min(slots, Slots)
 }
 
 // homeCounts returns how many slots each member is home to.

@@ -61,33 +61,35 @@ func TestDraft_newMemberMovesOnlyItsShare(t *testing.T) {
 	}
 }
 
-func TestDraft_busySlotsStay(t *testing.T) {
+func TestDraft_busySlotsMoveLast(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2, Settings{Replicas: 2})
 	for h := range w.seen.Slots {
-		w.seen.Slots[h] = SlotView{Open: true, Stable: true, Empty: h%4 == 0}
+		w.seen.Slots[h] = SlotView{Open: true, Stable: true, Empty: h%8 == 0, Idle: h%8 == 1}
 	}
 	d := NewDraft(w.table)
 	if err := d.Join(candidacy(3)); err != nil {
 		t.Fatal(err)
 	}
 	w.apply(d)
-	w.work()
-	for h := range w.table.Slots {
-		if w.table.Slots[h].Home == 3 && h%4 != 0 {
-			t.Fatalf("busy slot %d moved", h)
-		}
+	if w.table.Moving() != 0 {
+		t.Errorf("%d slots are said to move to a member that is not up", w.table.Moving())
 	}
-	if got := w.homes()[3]; got != Slots/4 {
-		t.Errorf("new member has %d homes", got)
+	w.seen.Arriving = true
+	if w.work(); w.homes()[3] != 0 || w.table.Moving() != Slots/3 {
+		t.Fatalf("while members arrive, the new one has %d homes, and %d slots have to move", w.homes()[3], w.table.Moving())
 	}
-	d = NewDraft(w.table)
-	if moved := d.Rebalance(&w.seen); moved != Slots/3-Slots/4 {
-		t.Fatalf("rebalance moves %d", moved)
-	}
-	w.apply(d)
+	w.seen.Arriving = false
 	w.work()
 	w.checkRest()
+	for h := range w.table.Slots {
+		if w.table.Slots[h].Home != 3 && h%8 < 2 {
+			t.Fatalf("a busy slot has moved instead of slot %d", h)
+		}
+	}
+	if got := w.homes()[3]; got != Slots/3 || w.table.Moving() != 0 {
+		t.Errorf("the new member has %d homes, and %d slots have to move", got, w.table.Moving())
+	}
 }
 
 func TestDraft_slotThatRefusesWritesTakesSlowMembers(t *testing.T) {

@@ -34,7 +34,7 @@ type Drain struct {
 	On  bool
 }
 
-// Rebalance distributes the homes evenly at once, those of busy slots too.
+// Rebalance distributes the homes evenly at once, also after an operator has moved some.
 type Rebalance struct{}
 
 // Move gives slots another home. The planner leaves homes as they then are until

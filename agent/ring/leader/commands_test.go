@@ -133,7 +133,7 @@ func TestCore_placedHomesStay(t *testing.T) {
 	s.step(CommandReceived{Command: Move{Slots: 50, From: 1, To: 2}})
 	s.until(time.Minute, "settled", s.settled)
 	next := New(Options{Params: Default(), Self: "other", Term: 9, Elected: s.now, Table: s.table, Cluster: s.core.cluster})
-	if next.homes.plan(ring.NewDraft(s.table), &next.observed); s.homesOf(2) < 391 || !next.homes.even {
+	if next.homes.plan(s.now, ring.NewDraft(s.table), &next.observed); s.homesOf(2) < 391 || !next.homes.even {
 		t.Errorf("home of %d", s.homesOf(2))
 	}
 	s.join(4)

@@ -200,7 +200,11 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 		c.urgent = c.urgent || c.dirty || !c.settled && now >= c.planned+c.p.Replan || len(c.failures(now)) > 0
 	}
 	c.verify(now)
-	if c.urgent && c.inFlight == nil {
+	switch {
+	case !c.urgent || c.inFlight != nil:
+	case c.mayWait(now):
+		c.urgent, c.dirty = false, true
+	default:
 		c.plan(now)
 	}
 	return c.out

@@ -9,6 +9,18 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
+// mayWait reports whether the next plan is routine, and so soon after the last that it waits (rule L10). Every member
+// applies every table, so a cluster waits 100 ms for each ten members. That must stay below Params.Heard, or the
+// proofs that one plan asks for would be too old for the next.
+func (c *Core) mayWait(now time.Duration) bool {
+	gap := min(time.Duration(len(c.gossip)/10)*100*time.Millisecond, c.p.Heard/2)
+	if now-c.planned >= gap || len(c.requests.stops)+len(c.requests.commands) > 0 {
+		return false
+	}
+	bad, _ := c.links(now)
+	return !c.hasDeadCopy && len(c.failures(now)) == 0 && !slices.ContainsFunc(bad, func(l link) bool { return l.symptom == slow })
+}
+
 // plan puts all changes that are ready into one entry.
 func (c *Core) plan(now time.Duration) {
 	c.urgent, c.dirty, c.settled, c.planned = false, false, false, now
@@ -43,7 +55,7 @@ func (c *Core) plan(now time.Duration) {
 	c.removeMembers(now, d)
 	answers, later := c.planCommands(now, d)
 	c.gossip.planZones(d)
-	c.homes.plan(d, &c.observed)
+	c.homes.plan(now, d, &c.observed)
 	d.PlanLearners(c.wasDropped)
 	d.PlanMoves(&c.observed)
 	d.Shrink(&c.observed)
@@ -82,7 +94,7 @@ func (c *Core) isSettled() bool {
 			return false
 		}
 	}
-	return len(c.gossip) == len(c.table.Members)
+	return c.homes.even && len(c.gossip) == len(c.table.Members)
 }
 
 // planFirst plans the first table, once enough members are alive (rule L0).
@@ -325,37 +337,5 @@ func (c *Core) removeMembers(now time.Duration, d *ring.Draft) {
 		if ok && s.Status == member.Left && s.Boot == m.Boot && now-r.heard > c.p.Heard && c.holdsNoLease(now, r) {
 			d.Remove(m.Num)
 		}
-	}
-}
-
-// homes says whether the slots have the homes that rule L9 wants.
-type homes struct {
-	even bool
-	keys []homeKey // when they were last distributed
-}
-
-// homeKey is what a member's share of homes depends on.
-type homeKey struct {
-	num     member.Number
-	up, out bool
-	weight  uint16
-}
-
-// plan distributes homes until they are even, and again when what they depend on changes.
-func (o *homes) plan(d *ring.Draft, by *ring.Observed) {
-	var keys []homeKey
-	t := d.Table()
-	for _, num := range t.Order {
-		m := t.Member(num)
-		keys = append(keys, homeKey{
-			num: num, up: m.State == ring.Up, weight: m.Weight,
-			out: m.Drain || m.Witness || m.State == ring.Leaving || by.Reaped[num],
-		})
-	}
-	if !slices.Equal(keys, o.keys) {
-		o.keys, o.even = keys, false
-	}
-	if !o.even {
-		o.even = d.PlanHomes(by)
 	}
 }

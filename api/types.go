@@ -502,6 +502,8 @@ type AgentHealth struct {
 	Warnings []string `json:"Warnings,omitempty"`
 	// UsersGetErrors says that one of the Warnings is about errors that users get.
 	UsersGetErrors bool `json:"UsersGetErrors,omitempty"`
+	// Moving counts the slots that still have to move, as after a join. They do not forbid a restart.
+	Moving int `json:"Moving,omitempty"`
 }
 
 // Event is one event of /v1/event/stream.

@@ -71,11 +71,12 @@ func (s *Server) healthAgent(r *request) (any, error) {
 		return nil, err
 	}
 	var found, warnings, errs []string
+	moving := 0
 	if serving {
 		found = s.o.Process.Unserving()
 	} else {
 		v := s.o.Process.RestartVerdict()
-		found, warnings, errs = v.Reasons(), v.Warnings(), v.Errors()
+		found, warnings, errs, moving = v.Reasons(), v.Warnings(), v.Errors(), s.o.Ring.Table().Moving()
 	}
 	warnings = append(warnings, s.o.Process.Warnings()...)
 	if len(found) > 0 {
@@ -91,5 +92,5 @@ func (s *Server) healthAgent(r *request) (any, error) {
 		}
 		return nil, e
 	}
-	return api.AgentHealth{Healthy: true, Reasons: []string{}, UsersGetErrors: len(errs) > 0, Warnings: warnings}, nil
+	return api.AgentHealth{Healthy: true, Reasons: []string{}, UsersGetErrors: len(errs) > 0, Warnings: warnings, Moving: moving}, nil
 }

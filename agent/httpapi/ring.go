@@ -48,7 +48,7 @@ func countSlots(t *ring.Table) api.RingInfo {
 	slots, owned, copies := make(map[member.Number]int), make(map[member.Number]int), make(map[member.Number]int)
 	type pair struct{ of, at member.Number }
 	serves, holds := make(map[pair]int), make(map[pair]int)
-	moving, stalled, short := 0, 0, 0
+	stalled, short := 0, 0
 	for h := range ring.Slot(ring.Slots) {
 		state := &t.Slots[h]
 		slots[state.Home]++
@@ -62,8 +62,6 @@ func countSlots(t *ring.Table) api.RingInfo {
 		}
 		if t.Stalled(h) {
 			stalled++
-		} else if want := t.Want(h); len(want) > 0 && want[0] != state.Owner {
-			moving++
 		}
 		if t.Short(h) {
 			short++
@@ -78,7 +76,7 @@ func countSlots(t *ring.Table) api.RingInfo {
 		}
 		return out
 	}
-	out := api.RingInfo{Epoch: uint64(t.Epoch), Moving: moving, Stalled: stalled, Short: short, Members: []api.RingMember{}}
+	out := api.RingInfo{Epoch: uint64(t.Epoch), Moving: t.Moving(), Stalled: stalled, Short: short, Members: []api.RingMember{}}
 	for i, num := range t.Order {
 		m := t.Member(num)
 		if m == nil {

@@ -36,7 +36,7 @@ func New(streams term.Streams) *Command {
 }
 
 func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error {
-	usersGetErrors, warned := false, map[string]bool{}
+	usersGetErrors, moving, warned := false, 0, map[string]bool{}
 	ask := func(ctx context.Context) (string, error) {
 		question := client.Health().Agent
 		if c.serving {
@@ -63,7 +63,7 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 			warned[withoutNumbers(w)] = true
 		}
 		if h.Healthy {
-			usersGetErrors = h.UsersGetErrors
+			usersGetErrors, moving = h.UsersGetErrors, h.Moving
 			return "", nil
 		}
 		return "Not yet: " + strings.Join(h.Reasons, "; "), nil
@@ -88,6 +88,9 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 	result := "Healthy: the next agent may be restarted."
 	if usersGetErrors {
 		result = "The next agent may be restarted, but users get errors."
+	}
+	if moving > 0 {
+		fmt.Fprintf(c.Err, "Note: not every member has its share yet. Slots that still have to move: %d.\n", moving)
 	}
 	if names := notUpgraded(members); len(names) > 0 {
 		fmt.Fprintf(c.Err, "Note: an upgrade is under way. New features wait until these members are upgraded or have left: %s.\n", term.Clean(strings.Join(names, ", ")))

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/harness"
@@ -20,6 +22,7 @@ import (
 
 const (
 	founders   = 3
+	slots      = 1024
 	startEvery = 200 * time.Millisecond
 	giveUp     = 4 * time.Minute
 	// A starved agent runs for one slice, and is then stopped for a random time up to longestStop.
@@ -60,6 +63,43 @@ func (c cluster) grow(size int) error {
 	return nil
 }
 
+// growUnderLoad grows the cluster while a client writes. It returns the time from the last start until every member has
+// its share of slots, and how many writes have failed.
+func (c cluster) growUnderLoad(ctx context.Context, size int) (took time.Duration, failed int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, giveUp)
+	defer cancel()
+	first := c.running()[0]
+	var both errgroup.Group
+	both.Go(func() (err error) {
+		failed, err = rewriteKeys(ctx, first.Place.Redis())
+		return err
+	})
+	both.Go(func() error {
+		defer cancel()
+		if err := c.grow(size); err != nil {
+			return err
+		}
+		began := time.Now()
+		for !hasEvenShares(ctx, first, size) {
+			select {
+			case <-ctx.Done():
+				return fmt.Errorf("%w: slots are still moving after the growth to %d", errUnhealthy, size)
+			case <-time.After(500 * time.Millisecond):
+			}
+		}
+		took = time.Since(began)
+		_, _ = fmt.Fprintf(os.Stderr, "even shares %.1f s after the growth to %d\n", took.Seconds(), size)
+		return nil
+	})
+	err = both.Wait()
+	return took, failed, err
+}
+
+func hasEvenShares(ctx context.Context, a *agents.Agent, size int) bool {
+	ring, _, err := a.API.Ring().Get(ctx, api.Wait{})
+	return err == nil && len(ring.Members) == size && !slices.ContainsFunc(ring.Members, func(m api.RingMember) bool { return m.Owned < slots/size })
+}
+
 // recover returns how long it takes until all agents are healthy at once: the ring does not change while they are asked.
 // The members are those that should run.
 func (c cluster) recover(ctx context.Context, members agents.Cluster, after string) (time.Duration, error) {
@@ -88,10 +128,11 @@ func (c cluster) recover(ctx context.Context, members agents.Cluster, after stri
 
 // measure takes the cluster through all steps at one size, and returns its row of the table.
 func (c cluster) measure(ctx context.Context, size int) (string, error) {
-	if err := c.grow(size); err != nil {
+	members := c.Cluster[:size]
+	shared, failed, err := c.growUnderLoad(ctx, size)
+	if err != nil {
 		return "", err
 	}
-	members := c.Cluster[:size]
 	grown, err := c.recover(ctx, members, fmt.Sprint("the growth to ", size))
 	if err != nil {
 		return "", err
@@ -119,7 +160,7 @@ func (c cluster) measure(ctx context.Context, size int) (string, error) {
 	}
 	lost, err := countLost(c.running()[0].Place.Redis())
 	seconds := func(d time.Duration) string { return report.Decimal(d.Seconds()) }
-	return report.Row(strconv.Itoa(size), seconds(grown), seconds(killed), seconds(starved), strconv.Itoa(lost), report.Decimal(idle.Mean), strconv.Itoa(idle.MiB)), err
+	return report.Row(strconv.Itoa(size), seconds(shared), strconv.Itoa(failed), seconds(shared+grown), seconds(killed), seconds(starved), strconv.Itoa(lost), report.Decimal(idle.Mean), strconv.Itoa(idle.MiB)), err
 }
 
 // victim returns the leader, or any running agent.

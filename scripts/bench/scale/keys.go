@@ -2,8 +2,11 @@ package main
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"time"
 )
@@ -14,7 +17,7 @@ const (
 )
 
 func writeKeys(addr string) error {
-	replies, err := forEachKey(addr, func(key string) string { return "SET " + key + " " + valueOf(key) + " EX 86400" })
+	replies, err := forEachKey(addr, setCommand)
 	for _, reply := range replies {
 		if reply != "+OK" {
 			return fmt.Errorf("write the keys: %s", reply)
@@ -22,6 +25,31 @@ func writeKeys(addr string) error {
 	}
 	return err
 }
+
+// rewriteKeys writes one key after the other again, 100 a second, so that all slots are in use. It returns how many writes
+// have failed when ctx ends.
+func rewriteKeys(ctx context.Context, addr string) (failed int, err error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = conn.Close() }() // all replies were read
+	replies, tick := bufio.NewScanner(conn), time.NewTicker(10*time.Millisecond)
+	defer tick.Stop()
+	for i := 0; ctx.Err() == nil; i++ {
+		if _, err := fmt.Fprint(conn, setCommand(keyOf(i%keys)), "\r\n"); err != nil || !replies.Scan() {
+			return 0, fmt.Errorf("the writer's connection has ended: %v", cmp.Or(err, replies.Err()))
+		}
+		if replies.Text() != "+OK" {
+			_, _ = fmt.Fprintln(os.Stderr, "a write has failed:", replies.Text())
+			failed++
+		}
+		<-tick.C
+	}
+	return failed, nil
+}
+
+func setCommand(key string) string { return "SET " + key + " " + valueOf(key) + " EX 86400" }
 
 // countLost returns how many keys do not have their value.
 func countLost(addr string) (lost int, err error) {

@@ -46,13 +46,13 @@ func run(ctx context.Context, o harness.Options, list, keep string) (err error) 
 	if err := c.found(ctx); err != nil {
 		return err
 	}
-	table := report.Header("agents", "healthy after growth, s", "after a kill, s, worst", "after starvation, s", "keys lost", "idle, % of a core, mean", "RSS, MiB, mean")
+	table := report.Header("agents", "even shares after growth, s", "writes failed", "all healthy, s", "after a kill, s, worst", "after starvation, s", "keys lost", "idle, % of a core, mean", "RSS, MiB, mean")
 	fmt.Print(table)
 	for _, size := range sizes {
 		row, err := c.measure(ctx, size)
 		if errors.Is(err, errUnhealthy) && ctx.Err() == nil { // that is a result, and larger sizes would be no better
 			_, _ = fmt.Fprintln(os.Stderr, err)
-			row = report.Row(strconv.Itoa(size), "not healthy within "+strconv.Itoa(int(giveUp.Seconds()))+" s of a step", "", "", "", "", "")
+			row = report.Row(strconv.Itoa(size), "not healthy within "+strconv.Itoa(int(giveUp.Seconds()))+" s of a step", "", "", "", "", "", "", "")
 		} else if err != nil {
 			return fmt.Errorf("%d agents: %w", size, err)
 		}

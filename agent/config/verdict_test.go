@@ -225,6 +225,8 @@ func TestRoute_rules(t *testing.T) {
 		"balance = \"hash\"\nhash_on = \"client_ip\"":  "",
 		"balance = \"hash\"\nhash_on = \"sessions\"":   "must be header:NAME",
 		`hash_fallback = "hash"`:                       `must be "round_robin"`,
+		`prefer = "zone"`:                              "",
+		`prefer = "rack"`:                              `must be "any", "local" or "zone"`,
 		`hash_balance_factor = 100`:                    "between 101 and 1000",
 		`hash_balance_factor = 0`:                      "",
 		`queue { length = -1 }`:                        "must be between",

@@ -33,15 +33,15 @@ type restart struct {
 }
 
 // note adds the instances that are away, and follows their members.
-func (r *restarts) note(away []catalog.Instance, members Members, draining map[member.ID]bool, now time.Time) {
+func (r *restarts) note(away []catalog.Instance, members Members, states memberStates, now time.Time) {
 	for _, i := range away {
 		at := proxy.Place{Member: i.Member, ID: i.ID}
 		if _, known := r.awaited[at]; !known {
 			m, _ := members.Member(i.Member)
 			w := proxy.Wait{Until: now.Add(stopWait), Instance: balance.Info{
 				Service: i.Name, ID: i.ID, Member: i.Member, Weight: i.Weight, Backup: i.Backup, Local: i.Member == r.self,
-				AddressID: i.AddressID, FormerID: formerID(i),
-				Health: balance.Passing, Draining: i.Draining || draining[i.Member],
+				AddressID: i.AddressID, FormerID: formerID(i), InZone: states.inZone[i.Member],
+				Health: balance.Passing, Draining: i.Draining || states.draining[i.Member],
 			}}
 			// This agent's own instances have had no check yet.
 			if i.Away && slices.ContainsFunc(i.Checks, func(c catalog.CheckState) bool { return c.Health == catalog.Critical }) {

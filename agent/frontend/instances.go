@@ -37,10 +37,10 @@ func (f *Frontend) Follow(ctx context.Context) error {
 			addresses = a
 			f.proxy.SetMemberAddresses(f.self, a)
 		}
-		s, now := f.catalog.Snapshot(), memberStates{drainingMembers(view.Table), f.members.Failed(), f.members.KeptOut()}
+		s, now := f.catalog.Snapshot(), memberStates{drainingMembers(view.Table), f.members.Failed(), f.members.KeptOut(), membersInZone(view.Table, f.self, f.config.Load().Node.Zone)}
 		hasServed = hasServed || serving
 		away := f.awayFrom(s, !hasServed)
-		restarting.note(away, f.members, now.draining, time.Now())
+		restarting.note(away, f.members, now, time.Now())
 		f.proxy.SetWaits(restarting.waits(s, view.Table)) // before instances go
 		if s != latest || serving != served || hasTable == view.Keys.Empty() || !now.equal(states) {
 			latest, states, served, hasTable = s, now, serving, !view.Keys.Empty()
@@ -68,11 +68,26 @@ func (f *Frontend) Follow(ctx context.Context) error {
 	}
 }
 
-// memberStates are the members whose instances get fewer requests, or none.
-type memberStates struct{ draining, failed, sick map[member.ID]bool }
+// memberStates are the members whose instances get more requests than others, fewer, or none.
+type memberStates struct{ draining, failed, sick, inZone map[member.ID]bool }
 
 func (s memberStates) equal(o memberStates) bool {
-	return maps.Equal(s.draining, o.draining) && maps.Equal(s.failed, o.failed) && maps.Equal(s.sick, o.sick)
+	return maps.Equal(s.draining, o.draining) && maps.Equal(s.failed, o.failed) && maps.Equal(s.sick, o.sick) && maps.Equal(s.inZone, o.inZone)
+}
+
+// membersInZone returns the members in this agent's zone, or none if it has no zone. The agent itself is
+// among them even before the table has its zone.
+func membersInZone(t *ring.Table, self member.ID, zone string) map[member.ID]bool {
+	if zone == "" {
+		return nil
+	}
+	out := map[member.ID]bool{self: true}
+	for i := range t.Members {
+		if m := &t.Members[i]; m.Zone == zone {
+			out[m.ID] = true
+		}
+	}
+	return out
 }
 
 // drainingMembers returns the members that take no new sessions, and so no new
@@ -101,7 +116,7 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, states memberStates, barred
 				Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: i.SlowStart,
 				Health: proxyHealth(i), Maintenance: takenOut || barred(i.Member), NoSessions: !takenOut && barred(i.Member), Draining: i.Draining || drains(i),
 				LastResort: noneHealthy && i.FailsOnlyProbes(),
-				Local:      i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
+				Local:      i.Member == f.self, InZone: states.inZone[i.Member], NamedElsewhere: i.Member != f.self && !i.ByAPI,
 				IP: i.IP, AddressID: i.AddressID, FormerID: formerID(i), Replica: f.replicaOf(i),
 				Dead: states.failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
 			})

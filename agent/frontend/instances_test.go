@@ -1,10 +1,13 @@
 package frontend
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
 )
 
 // When an agent drains, its instances get no new clients if other instances can take them.
@@ -67,5 +70,20 @@ func TestAvoidSick_leavesAServiceItsLastInstance(t *testing.T) {
 		if avoids := got[0].Health == catalog.Critical; avoids != c.avoids || list[0].Health != catalog.Passing {
 			t.Errorf("%s: avoided is %v, and the catalog has %v", name, avoids, list[0].Health)
 		}
+	}
+}
+
+func TestMembersInZone(t *testing.T) {
+	t.Parallel()
+	table := &ring.Table{Members: []ring.Member{{ID: "m1"}, {ID: "m2", Zone: "a"}, {ID: "m3", Zone: "b"}, {ID: "m4"}}}
+	for zone, want := range map[string][]member.ID{"": nil, "a": {"m1", "m2"}, "c": {"m1"}} {
+		if got := slices.Sorted(maps.Keys(membersInZone(table, "m1", zone))); !slices.Equal(got, want) {
+			t.Errorf("zone %q: %v, want %v", zone, got, want)
+		}
+	}
+	before := memberStates{inZone: membersInZone(table, "m1", "a")}
+	table.Members[2].Zone = "a"
+	if before.equal(memberStates{inZone: membersInZone(table, "m1", "a")}) {
+		t.Error("the proxy is not told that a member has changed its zone")
 	}
 }

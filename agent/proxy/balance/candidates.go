@@ -21,14 +21,19 @@ type Candidates struct {
 	Spare    [][]*Instance        // used when no active instance and none of an earlier list can be
 	ByTag    map[string]*Instance // the instances that bound clients may use
 
+	// Overflow is the spare list that is also used when the active instances are full: the other zones.
+	Overflow []*Instance
+
 	// EvenMachines is the number of machines with active instances if all get the same share, else 0.
 	EvenMachines int
 
-	limited map[*Backend]*Instance // active instances with a limit, for which new clients may wait
+	limited map[*Backend]*Instance // active and overflow instances with a limit, for which new clients may wait
 	reserve map[*Backend]*Instance // the same with spare instances, when no active one can be used
 	plan    plan                   // of active
 	owners  *ownership             // of active
 	reason  string                 // why no instance takes new clients, if none does
+
+	overflowPlan plan
 }
 
 // NewCandidates sorts the instances of the route's service.
@@ -65,7 +70,7 @@ func (c *Candidates) tier(i *Info) (t int) {
 	if i.Backup {
 		t = 2
 	}
-	if c.Route.Prefer == route.PreferLocal && !i.Local {
+	if c.Route.Prefer == route.PreferLocal && !i.Local || c.Route.Prefer == route.PreferZone && !i.InZone {
 		t++
 	}
 	return t
@@ -103,6 +108,9 @@ func (c *Candidates) sort(all []*Instance) {
 		c.reason, waiting = why(all), [4][]*Instance{}
 	} else if c.Active[0].LastResort {
 		c.reason = why(all)
+	}
+	if c.Route.Prefer == route.PreferZone && c.Active != nil && c.Active[0].InZone {
+		c.Overflow = waiting[c.tier(&c.Active[0].Info)+1]
 	}
 	for _, t := range waiting {
 		if len(t) > 0 {
@@ -158,18 +166,20 @@ func why(all []*Instance) string {
 // prepare computes what all requests need to choose.
 func (c *Candidates) prepare() {
 	if len(c.Active) > 0 {
-		switch {
-		case c.Route.Balance == route.Hash:
+		how := c.Route.Balance
+		if how == route.Hash {
 			c.owners = newOwnership(c.Active, c.rotation.owners)
-			if c.Route.HashFallback == route.WeightedRoundRobin || c.Route.HashFallback == route.Random {
-				c.plan = *newPlan(c.Active)
-			}
-		case c.Route.Balance == route.WeightedRoundRobin || c.Route.Balance == route.Random:
+			how = c.Route.HashFallback
+		}
+		if how == route.WeightedRoundRobin || how == route.Random {
 			c.plan = *newPlan(c.Active)
+			if c.Overflow != nil { // an overloaded agent should not compute it for each request
+				c.overflowPlan = *newPlan(c.Overflow)
+			}
 		}
 	}
 	c.rotation.owners = c.owners
-	for _, i := range c.Active {
+	for _, i := range slices.Concat(c.Active, c.Overflow) {
 		if i.MaxConnections > 0 {
 			if c.limited == nil {
 				c.limited = map[*Backend]*Instance{}

@@ -171,16 +171,13 @@ func TestHash_mapIsFixed(t *testing.T) {
 func TestWouldOwn(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
-	for range 200 {
-		r := &route.Route{Service: "shop", Balance: route.Hash}
-		if random.IntN(2) == 0 {
-			r.Prefer = route.PreferLocal
-		}
+	for range 300 {
+		r := &route.Route{Service: "shop", Balance: route.Hash, Prefer: []route.Prefer{route.PreferAny, route.PreferLocal, route.PreferZone}[random.IntN(3)]}
 		var all []*Instance
 		for n := range 4 {
 			info := Info{
 				Service: "shop", ID: strconv.Itoa(n), Health: Passing, Weight: 1 + random.IntN(3),
-				Backup: random.IntN(3) == 0, Local: random.IntN(3) == 0, Draining: n == 0 && random.IntN(4) == 0,
+				Backup: random.IntN(3) == 0, Local: random.IntN(3) == 0, InZone: random.IntN(2) == 0, Draining: n == 0 && random.IntN(4) == 0,
 			}
 			all = append(all, &Instance{Info: info, Backend: &Backend{hash: instanceHash(info.Member, info.ID)}})
 		}

@@ -51,6 +51,7 @@ type Info struct {
 	NoSessions  bool    // Maintenance is set only because this agent cannot serve sessions
 	Draining    bool    // no new clients
 	Local       bool    // on this agent's machine
+	InZone      bool    // its member is in this agent's zone; never set if the agent has no zone
 	Dead        bool    // its member has failed
 	Load        float64 // reported by the application: 0 is idle or unknown, 1 is full
 	Machine     float64 // the share of its machine's processors in use, 0 if unknown

@@ -91,7 +91,9 @@ func (k *Picker) byTurn(c *Candidates, list []*Instance, how route.Balance, susp
 	}
 	plan := &c.plan
 	if how != route.RoundRobin && !plan.of(list) {
-		plan = newPlan(list)
+		if plan = &c.overflowPlan; !plan.of(list) {
+			plan = newPlan(list)
+		}
 	}
 	var at int
 	for range tries {

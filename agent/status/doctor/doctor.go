@@ -42,6 +42,8 @@ type Options struct {
 	ClockLead    func() time.Duration  // of this machine's clock over the others
 	Pending      func() []string       // options that wait for a restart
 	Listeners    func() []string       // where the proxy listens
+	Members      func() []api.Member
+	Voters       func() []member.ID // nil if they are unknown
 	// Dial connects to a proxy; nil: by TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
@@ -76,6 +78,8 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 	probers := append(d.askOthers(ctx, reached, &f), cfg.Node.Name)
 	f.versions(d.Gossip.Members())
 	f.health(d.Verdict(), probers)
+	f.preferredZone(cfg)
+	f.zones(d.Members(), d.Voters())
 	if missing := cfg.Join.BootstrapExpect - len(d.Gossip.Members()); missing > 0 && d.Gossip.Self().Cluster == [16]byte{} {
 		f.fail("cluster", fmt.Sprintf("bootstrap_expect needs %d more", missing), "start the missing agents with this one in retry_join; if they run, use `rondel doctor` there")
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // order lists the checks, causes before their effects.
-var order = []string{"agent", "config", "address", "ports", "tcp", "udp", "secret", "version", "clock", "cluster", "proxy", "descriptors", "disk", "certificates", "instances", "requests"}
+var order = []string{"agent", "config", "address", "ports", "tcp", "udp", "secret", "version", "clock", "cluster", "zones", "proxy", "descriptors", "disk", "certificates", "instances", "requests"}
 
 // findings collects results.
 type findings []api.Finding

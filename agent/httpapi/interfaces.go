@@ -99,7 +99,7 @@ type Moves interface {
 	// Drain has a member hand over its sessions and accept no new ones, or ends that;
 	// an empty name means this agent.
 	Drain(ctx context.Context, node string, enable bool) (api.DrainResult, error)
-	// Rebalance gives every member its share of slots, including slots in use.
+	// Rebalance gives every member its share of slots.
 	Rebalance(ctx context.Context) (api.MoveResult, error)
 	// Move gives slots of one member to another.
 	Move(ctx context.Context, slots int, from, to string) (api.MoveResult, error)

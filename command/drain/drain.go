@@ -34,7 +34,7 @@ func New(streams term.Streams) *Command {
 		Examples: []string{"rondel drain -enable -wait", "rondel drain -enable -wait -deadline=10m -node=web3", "rondel drain -disable -node=web3"},
 	})}
 	c.Bool(&c.enable, "enable", "begin")
-	c.Bool(&c.disable, "disable", "stop draining: the member gets new sessions again, and its share of the empty and idle slots")
+	c.Bool(&c.disable, "disable", "stop draining: the member gets new sessions again, and its share of the slots")
 	c.Bool(&c.wait, "wait", "return when the last session has moved, with progress on stderr")
 	c.Duration(&c.deadline, "deadline", "how long -wait waits, e.g. 10m (default: until it is done)")
 	c.String(&c.node, "node", "NODE", "the member to drain (default: the agent that gets the command)")

@@ -30,8 +30,8 @@ func (m *mover) declare(run flags.Action) {
 func NewRebalance(streams term.Streams) *Rebalance {
 	c := &Rebalance{mover{Base: flags.NewBase(streams, flags.Usage{
 		Name: "ring rebalance", Synopsis: "Give every member its share of slots now",
-		Text: "Gives every member its share of the 1,024 slots, those in use included. A new member gets only empty and idle slots automatically, so that no active session moves; " +
-			"this command gives it its share of the load now. Sessions move a few slots at a time, and no request fails.",
+		Text: "Gives every member its share of the 1,024 slots. A new member gets its share automatically, so you need this command mainly to undo `rondel ring move`. " +
+			"Sessions move a few slots at a time, and no request fails.",
 		Examples: []string{"rondel ring rebalance", "rondel ring rebalance -wait"},
 	})}}
 	c.declare(c.run)

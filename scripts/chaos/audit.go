@@ -141,7 +141,7 @@ func (a *audit) costOfRestart(ctx context.Context, seen map[string]sighting) str
 		}
 		working := func(names []string) (n int) {
 			for _, name := range names {
-				if s, ok := seen[name]; ok && a.w.c.net.connects(leader.i, s.i) {
+				if s, ok := seen[name]; ok && a.w.c.net.Connects(leader.i, s.i) {
 					n++
 				}
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/wan"
 )
 
 // agent is one agent with the number of its machine.
@@ -23,12 +24,12 @@ type agent struct {
 
 // cluster is all agents on their network.
 type cluster struct {
-	net    *network
+	net    *wan.Network
 	agents []*agent
 }
 
 // newCluster starts n agents in one mode and waits until they are healthy.
-func newCluster(ctx context.Context, net *network, bin, dir string, n int, m mode) (_ *cluster, err error) {
+func newCluster(ctx context.Context, net *wan.Network, bin, dir string, n int, m mode) (_ *cluster, err error) {
 	c := &cluster{net: net}
 	defer func() {
 		if err != nil {
@@ -44,15 +45,15 @@ func newCluster(ctx context.Context, net *network, bin, dir string, n int, m mod
 		name := fmt.Sprintf("m%d", i+1)
 		// ip replaces itself by the agent (exec), so this process can stop it.
 		args := []string{
-			"netns", "exec", net.names[i], bin, "agent", "-node=" + name, "-data-dir=" + filepath.Join(dir, name), "-bind=" + address(i), "-client=" + address(i),
+			"netns", "exec", net.Hosts[i].Namespace, bin, "agent", "-node=" + name, "-data-dir=" + filepath.Join(dir, name), "-bind=" + wan.Address(i), "-client=" + wan.Address(i),
 			fmt.Sprint("-bootstrap-expect=", min(n, 3)), "-redis-port=" + redisPort, "-config-file=" + conf,
 		}
 		for k := range n {
 			if k != i {
-				args = append(args, "-retry-join="+address(k))
+				args = append(args, "-retry-join="+wan.Address(k))
 			}
 		}
-		client, err := api.NewClient(api.Config{Address: "http://" + address(i) + ":8700", Timeout: 4 * time.Second})
+		client, err := api.NewClient(api.Config{Address: "http://" + wan.Address(i) + ":8700", Timeout: 4 * time.Second})
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +79,7 @@ func (a *agent) end(ctx context.Context, s os.Signal) error {
 func (c *cluster) leave(ctx context.Context, a *agent) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	client, err := api.NewClient(api.Config{Address: "http://" + address(a.i) + ":8700", Timeout: 2 * time.Minute})
+	client, err := api.NewClient(api.Config{Address: "http://" + wan.Address(a.i) + ":8700", Timeout: 2 * time.Minute})
 	if err != nil {
 		return err
 	}
@@ -102,7 +103,7 @@ func (c *cluster) except(side []*agent) []*agent {
 func (c *cluster) split(side []*agent) {
 	for _, a := range side {
 		for _, b := range c.except(side) {
-			c.net.set(a.i, b.i, link{cut: true}, false)
+			c.net.Set(a.i, b.i, wan.Link{Cut: true}, false)
 		}
 	}
 }

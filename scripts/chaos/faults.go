@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/internal/wan"
 )
 
 // mode is how a cluster is configured.
@@ -101,9 +102,9 @@ func faults() []fault {
 				return err
 			}
 			r.w.avoid(r.victim)
-			r.c.net.isolate(r.victim.i)
+			r.c.net.Isolate(r.victim.i)
 			sleep(ctx, 8*time.Second)
-			r.c.net.heal()
+			r.c.net.Heal()
 			return nil
 		}},
 		{name: "leader and one more cut off together for 8 s", agents: 4, redis: merged, strike: func(ctx context.Context, r *run) error {
@@ -115,16 +116,16 @@ func faults() []fault {
 			sleep(ctx, 2*tryTimeout) // writes that both sides acknowledge at the same time would be a conflict, not a loss
 			r.c.split(two)
 			sleep(ctx, 8*time.Second)
-			r.c.net.heal()
+			r.c.net.Heal()
 			return nil
 		}},
 		{name: "owner cannot reach one successor, which can reach it", agents: 3, redis: seamless, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
-			r.c.net.set(r.victim.i, r.successor.i, link{cut: true}, true)
+			r.c.net.Set(r.victim.i, r.successor.i, wan.Link{Cut: true}, true)
 			sleep(ctx, 10*time.Second)
-			r.c.net.heal()
+			r.c.net.Heal()
 			return nil
 		}},
 		{name: "port 8702 blocked towards an owner", agents: 3, promise: gaps(13, 13), redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, false) }},
@@ -135,12 +136,12 @@ func faults() []fault {
 			}
 			for _, b := range r.c.agents {
 				if b != r.successor {
-					r.c.net.set(r.successor.i, b.i, link{delay: 150 * time.Millisecond, loss: 0.02}, false)
+					r.c.net.Set(r.successor.i, b.i, wan.Link{Delay: 150 * time.Millisecond, Loss: 0.02}, false)
 				}
 			}
 			r.w.avoid(r.successor)
 			sleep(ctx, 8*time.Second)
-			r.c.net.heal()
+			r.c.net.Heal()
 			return nil
 		}},
 		{name: "rolling restart that waits on /v1/health/agent", redis: failover, strike: rolling},
@@ -243,13 +244,13 @@ func (r *run) killOwner(ctx context.Context, leads, vanishes bool) error {
 	}
 	r.w.avoid(r.victim)
 	if vanishes {
-		r.c.net.isolate(r.victim.i)
+		r.c.net.Isolate(r.victim.i)
 	}
 	if err := r.victim.end(ctx, syscall.SIGKILL); err != nil {
 		return err
 	}
 	sleep(ctx, 8*time.Second)
-	r.c.net.heal()
+	r.c.net.Heal()
 	return r.victim.Start()
 }
 
@@ -260,7 +261,7 @@ func (r *run) blockPort(ctx context.Context, leads bool) error {
 	}
 	r.w.avoid(r.victim)
 	rule := func(verb string) error {
-		return ip("-n", r.c.net.names[r.victim.i], "rule", verb, "ipproto", "tcp", "sport", "8702", "blackhole")
+		return r.c.net.Hosts[r.victim.i].IP("rule " + verb + " ipproto tcp sport 8702 blackhole")
 	}
 	if err := rule("add"); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rondel-project/rondel/internal/wan"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
@@ -135,11 +136,11 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return 0, err
 	}
-	net, err := newNetwork(s.agents, true)
+	net, err := wan.New(s.agents, true)
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, net.close()) }()
+	defer func() { err = errors.Join(err, net.Close()) }()
 	c, err := newCluster(ctx, net, bin, dir, s.agents, m)
 	if err != nil {
 		return 0, err

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"syscall"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/wan"
 )
 
 const (
@@ -52,7 +54,7 @@ func blip(leads, together bool) strikeFunc {
 		}
 		r.c.split(side)
 		sleep(ctx, blipTime)
-		r.c.net.heal()
+		r.c.net.Heal()
 		return nil
 	}
 }
@@ -75,9 +77,9 @@ func brokenLink(leads bool) strikeFunc {
 		if err := r.choose(ctx, leads); err != nil {
 			return err
 		}
-		r.c.net.set(r.victim.i, r.successor.i, link{cut: true}, false)
+		r.c.net.Set(r.victim.i, r.successor.i, wan.Link{Cut: true}, false)
 		sleep(ctx, longOutage)
-		r.c.net.heal()
+		r.c.net.Heal()
 		return nil
 	}
 }
@@ -102,7 +104,7 @@ func partition(leads, together bool) strikeFunc {
 			r.conflicts.cause(ctx)
 		}
 		sleep(ctx, time.Until(end))
-		r.c.net.heal()
+		r.c.net.Heal()
 		return nil
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/rondel-project/rondel/internal/wan"
 )
 
 const (
@@ -29,7 +31,7 @@ type redisConn struct {
 // do sends commands that are separated by "; ", and returns the last reply.
 func (c *redisConn) do(commands string) (string, error) {
 	if c.conn == nil {
-		conn, err := redis.Dial("tcp", address(c.at.i)+":"+redisPort, redis.DialConnectTimeout(redisTimeout), redis.DialReadTimeout(redisTimeout))
+		conn, err := redis.Dial("tcp", wan.Address(c.at.i)+":"+redisPort, redis.DialConnectTimeout(redisTimeout), redis.DialReadTimeout(redisTimeout))
 		if err != nil {
 			return "", fmt.Errorf("%w: %w", errNotSent, err)
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rondel-project/rondel/internal/wan"
 )
 
 // sickness is a way in which a machine half works.
@@ -30,18 +32,18 @@ type sickness struct {
 func sicknesses() []sickness {
 	const sick, gone = "is sick", "(is sick|stopped responding)"
 	return []sickness{
-		{name: "unplugged", named: "stopped responding", cause: links(func() link { return link{cut: true} })},
+		{name: "unplugged", named: "stopped responding", cause: links(func() wan.Link { return wan.Link{Cut: true} })},
 		{name: "disk hangs", disk: true, named: sick + ".*disk", isOut: true, instead: "cannot write.*serves from memory", cause: freezes(time.Hour, false)},
 		{name: "3 s for each write to disk", disk: true, named: sick + ".*disk", isOut: true, cause: freezes(3*time.Second, false)},
 		{name: "disk hangs, default durability", cause: freezes(time.Hour, false)},
 		{name: "3 s for each write to disk, default durability", cause: freezes(3*time.Second, false)},
-		{name: "drops packets above 1,200 bytes", named: sick, isOut: true, cause: links(func() link { return link{largest: 1200} })},
-		{name: "20 % loss", named: gone, isOut: true, cause: links(func() link { return link{loss: 0.2} })},
-		{name: "30 % loss", named: gone, isOut: true, cause: links(func() link { return link{loss: 0.3} })},
-		{name: "70 % loss", named: gone, cause: links(func() link { return link{loss: 0.7} })},
-		{name: "256 kbit/s", named: gone, isOut: true, cause: links(func() link { return link{shaper: &shaper{bitsPerSecond: 256_000}} })},
-		{name: "round trip of 0.5 s", named: gone, isOut: true, cause: links(func() link { return link{delay: 250 * time.Millisecond} })},
-		{name: "round trip of 1 s", named: gone, cause: links(func() link { return link{delay: 500 * time.Millisecond} })},
+		{name: "drops packets above 1,200 bytes", named: sick, isOut: true, cause: links(func() wan.Link { return wan.Link{Largest: 1200} })},
+		{name: "20 % loss", named: gone, isOut: true, cause: links(func() wan.Link { return wan.Link{Loss: 0.2} })},
+		{name: "30 % loss", named: gone, isOut: true, cause: links(func() wan.Link { return wan.Link{Loss: 0.3} })},
+		{name: "70 % loss", named: gone, cause: links(func() wan.Link { return wan.Link{Loss: 0.7} })},
+		{name: "256 kbit/s", named: gone, isOut: true, cause: links(func() wan.Link { return wan.Link{Shaper: &wan.Shaper{BitsPerSecond: 256_000}} })},
+		{name: "round trip of 0.5 s", named: gone, isOut: true, cause: links(func() wan.Link { return wan.Link{Delay: 250 * time.Millisecond} })},
+		{name: "round trip of 1 s", named: gone, cause: links(func() wan.Link { return wan.Link{Delay: 500 * time.Millisecond} })},
 		{name: "only sends", named: gone, cause: onlySends},
 		{name: "port 8702 blocked", named: sick, isOut: true, cause: blocksPort},
 		{name: "2 s up, 2 s down", named: gone, cause: flaps},
@@ -53,14 +55,14 @@ func sicknesses() []sickness {
 }
 
 // setLinks changes the links out of a machine, and those into it.
-func (s *site) setLinks(m *machine, out, in link) {
+func (s *site) setLinks(m *machine, out, in wan.Link) {
 	for _, o := range s.others(m) {
-		s.net.set(m.i, o.i, out, true)
-		s.net.set(o.i, m.i, in, true)
+		s.net.Set(m.i, o.i, out, true)
+		s.net.Set(o.i, m.i, in, true)
 	}
 }
 
-func links(each func() link) func(context.Context, *site, *machine) error {
+func links(each func() wan.Link) func(context.Context, *site, *machine) error {
 	return func(ctx context.Context, s *site, m *machine) error {
 		s.setLinks(m, each(), each())
 		<-ctx.Done()
@@ -69,14 +71,14 @@ func links(each func() link) func(context.Context, *site, *machine) error {
 }
 
 func onlySends(ctx context.Context, s *site, m *machine) error {
-	s.setLinks(m, link{}, link{cut: true})
+	s.setLinks(m, wan.Link{}, wan.Link{Cut: true})
 	<-ctx.Done()
 	return nil
 }
 
 func flaps(ctx context.Context, s *site, m *machine) error {
 	for cut := true; ctx.Err() == nil; cut = !cut {
-		s.setLinks(m, link{cut: cut}, link{cut: cut})
+		s.setLinks(m, wan.Link{Cut: cut}, wan.Link{Cut: cut})
 		sleep(ctx, 2*time.Second)
 	}
 	return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/lan"
+	"github.com/rondel-project/rondel/internal/wan"
 )
 
 // siteConfig has the default options, apart from the durability.
@@ -39,7 +40,7 @@ service "shop" {
 
 // site is three machines, each with an agent and an instance of an application.
 type site struct {
-	net      *network
+	net      *wan.Network
 	machines []*machine
 }
 
@@ -53,7 +54,7 @@ type machine struct {
 }
 
 func (s *site) start(ctx context.Context, bin, dir string, disk bool) (err error) {
-	if s.net, err = newNetwork(3, false); err != nil {
+	if s.net, err = wan.New(3, false); err != nil {
 		return err
 	}
 	secret, durability := base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), "async"
@@ -61,15 +62,15 @@ func (s *site) start(ctx context.Context, bin, dir string, disk bool) (err error
 		durability = "disk"
 	}
 	var cluster agents.Cluster
-	for i, namespace := range s.net.names {
-		m := &machine{i: i, host: &lan.Host{Namespace: namespace}}
+	for i, host := range s.net.Hosts {
+		m := &machine{i: i, host: host}
 		m.client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: m.host.Dial, MaxIdleConnsPerHost: 100}}
 		s.machines = append(s.machines, m)
 		name := fmt.Sprint("web", i+1)
 		if err := errors.Join(m.mountDisk(filepath.Join(dir, name)), m.startInstance()); err != nil {
 			return err
 		}
-		config := fmt.Sprintf(siteConfig, address(i), address(0), address(1), address(2), secret, durability)
+		config := fmt.Sprintf(siteConfig, wan.Address(i), wan.Address(0), wan.Address(1), wan.Address(2), secret, durability)
 		if m.Agent, err = agents.NewOn(m.host, name, bin, dir, config); err != nil {
 			return err
 		}
@@ -153,7 +154,7 @@ func (s *site) close() (err error) {
 		}
 	}
 	if s.net != nil {
-		err = errors.Join(err, s.net.close())
+		err = errors.Join(err, s.net.Close())
 	}
 	return err
 }

@@ -113,7 +113,7 @@ func (t *trial) run(ctx context.Context, bin, dir string) (err error) {
 	err = t.checkHealth(ctx, s.others(sick)[0], sick)
 	cure()
 	err = errors.Join(err, causing.Wait())
-	s.net.heal()
+	s.net.Heal()
 	cured := time.Now()
 	for _, m := range s.machines {
 		err = errors.Join(err, agents.Await(ctx, 90*time.Second, m.Check))

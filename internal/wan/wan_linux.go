@@ -1,6 +1,4 @@
-//go:build linux
-
-package main
+package wan
 
 import (
 	"errors"
@@ -15,46 +13,50 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rondel-project/rondel/internal/lan"
 )
 
-// network is a switch between machines. Each machine is a network namespace with one
-// TUN device; the last is this process's own, for the clients. This process forwards
+// Network is a switch between machines. Each machine is a network namespace with one
+// TUN device; a further device can be this process's own, for clients. This process forwards
 // the packets between them, or drops them.
-type network struct {
-	names []string // of the namespaces
-	devs  []*os.File
-	work  sync.WaitGroup
+type Network struct {
+	Hosts []*lan.Host
+
+	devs []*os.File
+	work sync.WaitGroup
 
 	mu    sync.RWMutex
-	links map[[2]int]link
+	links map[[2]int]Link
 }
 
-// link describes one direction between two machines; the zero value forwards packets
+// Link describes one direction between two machines; the zero value forwards packets
 // at once.
-type link struct {
-	cut     bool
-	delay   time.Duration
-	loss    float64
-	largest int // larger packets are lost; 0: none is too large
-	shaper  *shaper
+type Link struct {
+	Cut     bool
+	Delay   time.Duration
+	Loss    float64
+	Largest int // larger packets are lost; 0: none is too large
+	Shaper  *Shaper
+	Bytes   *atomic.Int64 // if set, counts the bytes that the link forwards, with IP headers
 }
 
-// shaper limits the rate of the links that share it.
-type shaper struct {
-	bitsPerSecond int
+// Shaper limits the rate of the links that share it.
+type Shaper struct {
+	BitsPerSecond int
 
 	mu   sync.Mutex
 	busy time.Time // until when its queue is being sent
 }
 
 // wait returns how long a packet waits. It reports false if the queue is full.
-func (s *shaper) wait(size int) (time.Duration, bool) {
+func (s *Shaper) wait(size int) (time.Duration, bool) {
 	if s == nil {
 		return 0, true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	wait := max(time.Until(s.busy), 0) + time.Duration(8*size)*time.Second/time.Duration(s.bitsPerSecond)
+	wait := max(time.Until(s.busy), 0) + time.Duration(8*size)*time.Second/time.Duration(s.BitsPerSecond)
 	if wait > time.Second/2 {
 		return 0, false
 	}
@@ -65,11 +67,11 @@ func (s *shaper) wait(size int) (time.Duration, bool) {
 // networks counts those that this process has made.
 var networks atomic.Int32
 
-// address returns the address of a namespace.
-func address(i int) string { return fmt.Sprintf("10.99.0.%d", i+1) }
+// Address returns the address of a namespace.
+func Address(i int) string { return fmt.Sprintf("10.99.0.%d", i+1) }
 
-// newNetwork creates n namespaces for agents, and if wanted a device for clients. Only one network can have that.
-func newNetwork(n int, withClients bool) (_ *network, err error) {
+// New creates n namespaces for agents, and if wanted a device for clients. Only one network can have that.
+func New(n int, withClients bool) (_ *Network, err error) {
 	devices := n
 	if withClients {
 		if err := checkAddressesFree(); err != nil {
@@ -77,10 +79,10 @@ func newNetwork(n int, withClients bool) (_ *network, err error) {
 		}
 		devices++
 	}
-	w, id := &network{links: map[[2]int]link{}}, fmt.Sprint(os.Getpid()%100000, "-", networks.Add(1))
+	w, id := &Network{links: map[[2]int]Link{}}, fmt.Sprint(os.Getpid()%100000, "-", networks.Add(1))
 	defer func() {
 		if err != nil {
-			w.close()
+			_ = w.Close() // the first error is the cause
 		}
 	}()
 	for i := range devices {
@@ -92,18 +94,18 @@ func newNetwork(n int, withClients bool) (_ *network, err error) {
 		w.devs = append(w.devs, f)
 		var at []string
 		if i < n {
-			name := fmt.Sprintf("chaos-%s-%d", id, i)
+			name := fmt.Sprintf("rondel-%s-%d", id, i)
 			if err := ip("netns", "add", name); err != nil {
 				return nil, err
 			}
-			w.names = append(w.names, name)
+			w.Hosts = append(w.Hosts, &lan.Host{Namespace: name, Addr: Address(i)})
 			if err := ip("link", "set", "dev", dev, "netns", name); err != nil {
 				return nil, err
 			}
 			at = []string{"-n", name}
 		}
 		for _, args := range [][]string{
-			{"addr", "add", address(i) + "/24", "dev", dev},
+			{"addr", "add", Address(i) + "/24", "dev", dev},
 			{"link", "set", "dev", dev, "up", "mtu", "1400"},
 			{"link", "set", "dev", "lo", "up"},
 		} {
@@ -122,7 +124,7 @@ func newNetwork(n int, withClients bool) (_ *network, err error) {
 func checkAddressesFree() error {
 	addrs, err := net.InterfaceAddrs()
 	for _, a := range addrs {
-		if strings.HasPrefix(a.String(), strings.TrimSuffix(address(0), "1")) {
+		if strings.HasPrefix(a.String(), strings.TrimSuffix(Address(0), "1")) {
 			return fmt.Errorf("this machine has the address %s, perhaps from another run; `unshare -n` gives a run its own network", a)
 		}
 	}
@@ -154,7 +156,7 @@ func openTUN(name string) (*os.File, error) {
 }
 
 // forward sends the packets of one namespace to their destinations, until its device is closed.
-func (w *network) forward(from int) {
+func (w *Network) forward(from int) {
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := w.devs[from].Read(buf)
@@ -172,24 +174,24 @@ func (w *network) forward(from int) {
 		w.mu.RLock()
 		l := w.links[[2]int{from, to}]
 		w.mu.RUnlock()
-		if l.cut || l.loss > 0 && rand.Float64() < l.loss || l.largest > 0 && n > l.largest {
+		if l.Cut || l.Loss > 0 && rand.Float64() < l.Loss || l.Largest > 0 && n > l.Largest {
 			continue
 		}
-		wait, fits := l.shaper.wait(n)
-		if l.delay += wait; !fits {
+		wait, fits := l.Shaper.wait(n)
+		if l.Delay += wait; !fits {
 			continue
 		}
-		if l.delay == 0 {
+		if l.Delay == 0 {
 			w.devs[to].Write(p) // if the queue is full the packet is lost, as on any network
 			continue
 		}
 		late := append([]byte(nil), p...)
-		time.AfterFunc(l.delay, func() { w.devs[to].Write(late) })
+		time.AfterFunc(l.Delay, func() { w.devs[to].Write(late) })
 	}
 }
 
-// set changes the link from a to b, and from b to a unless oneWay.
-func (w *network) set(a, b int, l link, oneWay bool) {
+// Set changes the link from a to b, and from b to a unless oneWay.
+func (w *Network) Set(a, b int, l Link, oneWay bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.links[[2]int{a, b}] = l
@@ -198,38 +200,39 @@ func (w *network) set(a, b int, l link, oneWay bool) {
 	}
 }
 
-// connects reports whether packets pass between two machines in both directions.
-func (w *network) connects(a, b int) bool {
+// Connects reports whether packets pass between two machines in both directions.
+func (w *Network) Connects(a, b int) bool {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
-	return !w.links[[2]int{a, b}].cut && !w.links[[2]int{b, a}].cut
+	return !w.links[[2]int{a, b}].Cut && !w.links[[2]int{b, a}].Cut
 }
 
-// isolate disconnects a machine: packets to it are lost, and connections are not even
+// Isolate disconnects a machine: packets to it are lost, and connections are not even
 // refused.
-func (w *network) isolate(i int) {
+func (w *Network) Isolate(i int) {
 	for k := range w.devs {
 		if k != i {
-			w.set(i, k, link{cut: true}, false)
+			w.Set(i, k, Link{Cut: true}, false)
 		}
 	}
 }
 
-// heal repairs all links.
-func (w *network) heal() {
+// Heal repairs all Links.
+func (w *Network) Heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	clear(w.links)
 }
 
-func (w *network) close() error {
+// Close deletes the devices and the namespaces.
+func (w *Network) Close() error {
 	var errs []error
 	for _, f := range w.devs {
 		errs = append(errs, f.Close())
 	}
 	w.work.Wait()
-	for _, name := range w.names {
-		errs = append(errs, ip("netns", "del", name))
+	for _, h := range w.Hosts {
+		errs = append(errs, ip("netns", "del", h.Namespace))
 	}
 	return errors.Join(errs...)
 }

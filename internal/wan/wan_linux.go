@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -157,7 +158,12 @@ func openTUN(name string) (*os.File, error) {
 
 // forward sends the packets of one namespace to their destinations, until its device is closed.
 func (w *Network) forward(from int) {
-	buf := make([]byte, 64<<10)
+	buf, delayed := make([]byte, 64<<10), map[int]chan<- packet{}
+	defer func() {
+		for _, queue := range delayed {
+			close(queue)
+		}
+	}()
 	for {
 		n, err := w.devs[from].Read(buf)
 		if err != nil {
@@ -181,12 +187,22 @@ func (w *Network) forward(from int) {
 		if l.Delay += wait; !fits {
 			continue
 		}
+		if l.Bytes != nil {
+			l.Bytes.Add(int64(n))
+		}
 		if l.Delay == 0 {
 			w.devs[to].Write(p) // if the queue is full the packet is lost, as on any network
 			continue
 		}
-		late := append([]byte(nil), p...)
-		time.AfterFunc(l.Delay, func() { w.devs[to].Write(late) })
+		if delayed[to] == nil {
+			queue := make(chan packet, queueLength)
+			delayed[to] = queue
+			go deliver(queue, w.devs[to])
+		}
+		select {
+		case delayed[to] <- packet{data: slices.Clone(p), due: time.Now().Add(l.Delay)}:
+		default: // the queue is full
+		}
 	}
 }
 

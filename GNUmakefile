@@ -185,6 +185,10 @@ bench-page: bench-build setup ## compare a whole page view on 3 and 6 hosts with
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -profile='$(PROFILE)' -against='$(AGAINST)'
 
+.PHONY: bench-zones
+bench-zones: bench-build setup ## compare the traffic between three zones, and a page's latency across them, with HAProxy, Redis and Sentinel (as root); ONLY, AGAINST, REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -zones -only='$(ONLY)' -against='$(AGAINST)'
+
 bench-sessions: bench-linux setup ## compare the session API with Redis and two replicas; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Peers,Peers|Growth))$$'
 

@@ -32,13 +32,17 @@ func (s *site) logIn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	instances := len(s.hosts)
+	if s.local {
+		instances = 1
+	}
 	var earlier []*browser // from their sessions the agents learn how keys are named
 	for i := range browsers {
 		b := &browser{url: "https://" + s.hosts[i%len(s.hosts)].Addr}
 		b.client.Timeout = 30 * time.Second
 		b.client.Transport = &http.Transport{DialContext: s.outside.Dial, ForceAttemptHTTP2: true, TLSClientConfig: trust.Clone()}
 		if i < len(s.hosts) {
-			if err := s.await(ctx, func(context.Context) error { return b.reachInstances(len(s.hosts)) }); err != nil {
+			if err := s.await(ctx, func(context.Context) error { return b.reachInstances(instances) }); err != nil {
 				return err
 			}
 		}

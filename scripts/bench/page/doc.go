@@ -3,5 +3,8 @@
 // each host and Redis with two replicas: once plain, and once with TLS between hosts and WAIT.
 // See `make bench-page`.
 //
-// Hosts are network namespaces on a bridge, so it needs root. None has a route to the outside.
+// With -zones it measures the traffic between three zones, and the latency of a page when they are
+// far apart, beside HAProxy, Redis and Sentinel. See `make bench-zones`.
+//
+// Hosts are network namespaces, so it needs root. None has a route to the outside.
 package main

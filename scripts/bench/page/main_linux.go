@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"slices"
 	"time"
@@ -22,6 +23,8 @@ type bench struct {
 }
 
 var applicationRole = harness.Role{Name: "application", Run: serveApplication}
+
+var zonesFlag = flag.Bool("zones", false, "measure traffic and latency between three zones")
 
 func main() { harness.Main("bench-page", run, applicationRole) }
 
@@ -58,18 +61,30 @@ func caseNames() (names []string) {
 }
 
 func run(ctx context.Context, o harness.Options) error {
-	if err := errors.Join(harness.NeedMatch("ONLY", o.Only, caseNames()), harness.NeedNamespaces(), harness.Need("haproxy", "redis-server")); err != nil {
+	names := caseNames()
+	if *zonesFlag {
+		names = zoneCases()
+	}
+	if err := errors.Join(harness.NeedMatch("ONLY", o.Only, names), harness.NeedNamespaces(), harness.Need("haproxy", "redis-server")); err != nil {
 		return err
 	}
 	b := bench{Options: o}
+	haproxy, _ := harness.Find("haproxy") // Need has found it
+	versions := []string{report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion()}
+	if *zonesFlag {
+		table, err := b.compareZones(ctx)
+		if err != nil {
+			return err
+		}
+		return b.publish("zones", table, versions...)
+	}
 	for _, hosts := range sizes {
 		if err := b.compare(ctx, hosts); err != nil {
 			return fmt.Errorf("%d hosts: %w", hosts, err)
 		}
 	}
-	haproxy, _ := harness.Find("haproxy") // Need has found it
 	return errors.Join(
-		b.publish("page", b.results.pageTable(o.Rounds, o.Length), report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion()),
+		b.publish("page", b.results.pageTable(o.Rounds, o.Length), versions...),
 		b.publish("frozen", b.results.frozenTable()))
 }
 
@@ -82,12 +97,18 @@ func (b *bench) publish(section, table string, versions ...string) error {
 	return report.Write(b.Report, section, table, versions...)
 }
 
-// compare runs the selected cases for one number of hosts.
-func (b *bench) compare(ctx context.Context, hosts int) error {
+// builds returns a site for each binary of Rondel, which has yet to be started.
+func (b *bench) builds() []site {
 	builds := []site{{name: "Rondel", bin: b.Bin}}
 	if b.Against != "" {
 		builds = append(builds, site{name: "other build", bin: b.Against})
 	}
+	return builds
+}
+
+// compare runs the selected cases for one number of hosts.
+func (b *bench) compare(ctx context.Context, hosts int) error {
+	builds := b.builds()
 	if loads := slices.DeleteFunc(loadsOf(hosts), func(l load) bool { return !b.Only.MatchString(l.name) }); len(loads) > 0 {
 		if err := b.comparePages(ctx, hosts, loads, builds); err != nil {
 			return err

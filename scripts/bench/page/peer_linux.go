@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -40,7 +41,12 @@ tls-replication yes
 tls-ciphersuites TLS_AES_128_GCM_SHA256
 `
 
-// startPeer starts HAProxy on each host, and Redis on the first three.
+// sentinelConfig has the default options, and a quorum of two.
+const sentinelConfig = `protected-mode no
+sentinel monitor shop %s 6379 2
+`
+
+// startPeer starts HAProxy on each host, and Redis on the first three. With zones, those have Sentinels too.
 func (s *site) startPeer(ctx context.Context) error {
 	if err := os.Link(s.key, s.cert+".key"); err != nil { // where HAProxy looks for it
 		return err
@@ -59,16 +65,43 @@ func (s *site) startPeer(ctx context.Context) error {
 		return err
 	}
 	for _, h := range s.hosts {
-		if err := s.startServer(h, s.haproxyConfig(h), "haproxy", "-db", "-f"); err != nil {
+		if err := s.startServer(h, s.haproxyConfig(h), "haproxy", "-db", "-f", configFile); err != nil {
 			return err
 		}
 	}
 	for _, h := range s.hosts[:3] {
-		if err := s.startServer(h, s.redisConfig(h, primary), "redis-server"); err != nil {
+		if err := s.startServer(h, s.redisConfig(h, primary), "redis-server", configFile); err != nil {
 			return err
 		}
 	}
-	return s.await(ctx, func(context.Context) error { return s.hasReplicas(primary.Addr + ":6379") })
+	if err := s.await(ctx, func(context.Context) error { return s.hasReplicas(primary.Addr + ":6379") }); err != nil || !s.zoned {
+		return err
+	}
+	return s.startSentinels(ctx, primary)
+}
+
+// startSentinels starts three Sentinels, and waits until each knows the others and both replicas.
+func (s *site) startSentinels(ctx context.Context, primary *lan.Host) error {
+	for _, h := range s.hosts[:3] {
+		if err := s.startServer(h, fmt.Sprintf(sentinelConfig, primary.Addr), "redis-server", configFile, "--sentinel"); err != nil {
+			return err
+		}
+	}
+	return s.await(ctx, func(context.Context) error {
+		return errors.Join(sentinelKnowsAll(s.hosts[0]), sentinelKnowsAll(s.hosts[1]), sentinelKnowsAll(s.hosts[2]))
+	})
+}
+
+func sentinelKnowsAll(h *lan.Host) error {
+	conn, err := redis.Dial("tcp", "127.0.0.1:26379", redis.DialContextFunc(h.Dial))
+	if err != nil {
+		return err
+	}
+	known, err := redis.StringMap(conn.Do("SENTINEL", "MASTER", "shop"))
+	if replicas, others := known["num-slaves"], known["num-other-sentinels"]; err == nil && (replicas != "2" || others != "2") {
+		err = fmt.Errorf("the Sentinel at %s knows %s replicas and %s other Sentinels", h.Addr, replicas, others)
+	}
+	return errors.Join(err, conn.Close())
 }
 
 func (s *site) haproxyConfig(at *lan.Host) string {
@@ -77,6 +110,9 @@ func (s *site) haproxyConfig(at *lan.Host) string {
 		address := h.Addr + ":8080"
 		if s.encrypts && h != at {
 			address = h.Addr + ":8443 ssl ca-file " + s.cert
+		}
+		if s.local && h != at {
+			address += " backup"
 		}
 		config += fmt.Sprintf("  server web%d %s cookie web%[1]d check port 8080\n", i+1, address) // a check costs no handshake
 	}
@@ -106,17 +142,21 @@ func (s *site) hasReplicas(addr string) error {
 	return errors.Join(err, conn.Close())
 }
 
-// startServer writes a configuration, and runs a binary with that file as its last argument.
+// configFile stands for the path of the configuration in the arguments of [site.startServer].
+const configFile = "FILE"
+
+// startServer writes a configuration, and runs a binary with it.
 func (s *site) startServer(h *lan.Host, config, name string, args ...string) error {
 	bin, err := harness.Find(name)
 	if err != nil {
 		return err
 	}
-	file, err := s.group.Write(name+"-"+h.Addr+".conf", config)
+	file, err := s.group.Write(fmt.Sprint(name, "-", len(s.servers), ".conf"), config)
 	if err != nil {
 		return err
 	}
-	p, err := s.group.Start(h.Program(agents.Program{Name: name, Path: bin, Args: append(args, file)}))
+	args[slices.Index(args, configFile)] = file
+	p, err := s.group.Start(h.Program(agents.Program{Name: name, Path: bin, Args: args}))
 	if err == nil {
 		s.servers = append(s.servers, p)
 	}

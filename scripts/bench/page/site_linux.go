@@ -5,10 +5,12 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/lan"
+	"github.com/rondel-project/rondel/internal/wan"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
@@ -41,8 +43,11 @@ type site struct {
 	name      string
 	bin       string // Rondel's binary; empty for HAProxy and Redis
 	encrypts  bool   // HAProxy and Redis use TLS between hosts, and writes wait for the replicas
-	network   *lan.LAN
-	outside   *lan.Host // where the browsers are
+	local     bool   // each proxy prefers the instance on its own host
+	zoned     bool   // each host is a zone, and Redis has Sentinels
+	network   io.Closer
+	links     *wan.Network // between the zones; nil without zones
+	outside   *lan.Host    // where the browsers are
 	hosts     []*lan.Host
 	cert, key string
 	cluster   agents.Cluster    // empty for HAProxy and Redis
@@ -59,14 +64,33 @@ func (s *site) start(ctx context.Context, hosts int) (err error) {
 	if s.cert, s.key, err = peers.Certificate(s.group.Dir, false); err != nil {
 		return err
 	}
-	if s.network, err = lan.New(hosts + 1); err != nil {
+	all, err := s.connect(hosts + 1)
+	if err != nil {
 		return err
 	}
-	s.hosts, s.outside = s.network.Hosts[:hosts], s.network.Hosts[hosts]
+	s.hosts, s.outside = all[:hosts], all[hosts]
 	if s.bin == "" {
 		return s.startPeer(ctx)
 	}
 	return s.startRondel(ctx)
+}
+
+// connect creates the site's network with n hosts. Without zones it is a bridge, which costs less CPU time.
+func (s *site) connect(n int) ([]*lan.Host, error) {
+	if s.zoned {
+		links, err := wan.New(n, false)
+		if err != nil {
+			return nil, err
+		}
+		s.network, s.links = links, links
+		return links.Hosts, nil
+	}
+	bridge, err := lan.New(n)
+	if err != nil {
+		return nil, err
+	}
+	s.network = bridge
+	return bridge.Hosts, nil
 }
 
 func (s *site) startRondel(ctx context.Context) error {
@@ -77,6 +101,12 @@ func (s *site) startRondel(ctx context.Context) error {
 	_, _ = rand.Read(secret[:]) // it never fails
 	for i, h := range s.hosts {
 		config := fmt.Sprintf(rondelConfig, h.Addr, s.hosts[0].Addr, s.hosts[1].Addr, s.hosts[2].Addr, base64.StdEncoding.EncodeToString(secret[:]), s.cert, s.key)
+		if s.zoned {
+			config += fmt.Sprintf("zone = \"zone%d\"\n", i+1)
+		}
+		if s.local {
+			config += "route \"shop\" { prefer = \"local\" }\n"
+		}
 		a, err := agents.NewOn(h, fmt.Sprint("web", i+1), s.bin, s.group.Dir, config)
 		if err != nil {
 			return err

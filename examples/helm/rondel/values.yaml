@@ -8,7 +8,8 @@ imagePullSecrets: []
 # The number of pods. Without a number, a new installation has three, and an upgrade keeps
 # the number that `kubectl scale` or an autoscaler has set.
 replicas: null
-# Leaves spec.replicas out. Set it for an autoscaler if you use `helm template` or Argo CD.
+# Leaves the number to an autoscaler: `replicas` then applies only to a new installation.
+# `helm template` and Argo CD cannot read the running number, so they leave spec.replicas out.
 autoscaled: false
 
 redis:

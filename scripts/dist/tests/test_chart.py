@@ -25,6 +25,9 @@ class Templates(unittest.TestCase):
         self.assertIn("replicas: 3", render("statefulset"))
         self.assertIn("replicas: 0", render("statefulset", "--set", "replicas=0"))
         self.assertNotIn("replicas:", render("statefulset", "--set", "autoscaled=true"))
+        self.assertNotIn("replicas:", render("statefulset", "--set", "autoscaled=true,replicas=5"))
+        self.assertIn("bootstrap_expect = 3", render("configmap", "--set", "autoscaled=true"))
+        self.assertIn("bootstrap_expect = 5", render("configmap", "--set", "autoscaled=true,replicas=5"))
 
     def test_disk_is_only_a_default(self):
         for config, is_default in {

@@ -287,6 +287,24 @@ class Chart(KubernetesTest):
             self.await_size(4)
             eventually(lambda: self.assertEqual(self.redis("rondel-redis", "GET key"), "1"))
 
+    def test_autoscaled(self):
+        def size():
+            return self.get("statefulset rondel")["spec"]["replicas"]
+
+        with self.step("a new installation has three pods"):
+            self.helm("--set autoscaled=true --wait")
+            self.assertEqual(size(), 3)
+
+        with self.step("a running release keeps its size when it gets an autoscaler"):
+            self.helm("--set replicas=3")
+            self.helm("--set replicas=3,autoscaled=true")
+            self.assertEqual(size(), 3)
+
+        with self.step("an upgrade keeps the autoscaler's size"):
+            run("kubectl scale statefulset/rondel --replicas=4")
+            self.helm("--set replicas=3,autoscaled=true --wait")
+            self.await_size(4)
+
     def test_without_volumes(self):
         self.helm("--set redis.enabled=true,storage.enabled=false,rbac.nodes=false --wait")
         password = run("kubectl get secret rondel-redis -o go-template='{{.data.password | base64decode}}'")

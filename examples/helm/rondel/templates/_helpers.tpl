@@ -37,9 +37,11 @@ labels: {{- include "rondel.labels" . | nindent 2 }}
 {{- define "rondel.hasStorage" }}{{ if dig "enabled" true .Values.storage }}true{{ end }}{{ end }}
 {{- define "rondel.readsNodes" }}{{ if dig "nodes" true (.Values.rbac | default dict) }}true{{ end }}{{ end }}
 
+{{/* The running size wins, unless `replicas` is set without `autoscaled`. */}}
 {{- define "rondel.replicas" -}}
-{{- if kindIs "invalid" .Values.replicas }}
-{{- dig "spec" "replicas" 3 (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "rondel.name" .)) }}
+{{- $unset := kindIs "invalid" .Values.replicas }}
+{{- if or $unset .Values.autoscaled }}
+{{- dig "spec" "replicas" ($unset | ternary 3 (int .Values.replicas)) (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "rondel.name" .)) }}
 {{- else }}
 {{- int .Values.replicas }}
 {{- end }}

@@ -6,7 +6,9 @@ metadata:
   {{- include "rondel.metadata" . | nindent 2 }}
 spec:
   serviceName: {{ $name }}-members
-  {{- if not .Values.autoscaled }}
+  {{- /* Kubernetes takes a missing number as 1, so it is left out only where the running size is unknown.
+  Without a cluster `lookup` returns nothing; with one it returns a list object, even if that has no items. */}}
+  {{- if or (not .Values.autoscaled) (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
   replicas: {{ include "rondel.replicas" . }}
   {{- end }}
   podManagementPolicy: Parallel # no agent is ready before the cluster forms; updates still go one by one

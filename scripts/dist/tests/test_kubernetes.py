@@ -287,6 +287,41 @@ class Chart(KubernetesTest):
             self.await_size(4)
             eventually(lambda: self.assertEqual(self.redis("rondel-redis", "GET key"), "1"))
 
+    def test_most_pods_cannot_start(self):
+        values = "--set redis.enabled=true,redis.existingSecret=old,autoscaled=true"
+        run("kubectl create secret generic old --from-literal=password=hunter2hunter2hunter2")
+        keys = [f"key{i}" for i in range(200)]
+        self.helm(f"{values} --wait")
+        eventually(lambda: self.assertEqual(self.redis("rondel-redis", "".join(f"SET {key} 1\n" for key in keys)).count("OK"), 200))
+
+        def await_wrong_image(*pods):
+            def check():
+                reasons = [c["state"].get("waiting", {}).get("reason") for c in self.containers()]
+                self.assertEqual([reason in ("ErrImagePull", "ImagePullBackOff") for reason in reasons], [i in pods for i in range(3)])
+            eventually(check)
+
+        def repair():
+            """Returns whether the upgrade has replaced all pods at once."""
+            uid = self.get("statefulset rondel")["metadata"]["uid"]
+            self.helm(f"{values} --wait --timeout=10m")
+            self.await_size(3)
+            eventually(lambda: self.assertEqual(self.redis("rondel-redis", "EXISTS " + " ".join(keys)), "200"))
+            return self.get("statefulset rondel")["metadata"]["uid"] != uid
+
+        with self.step("only the last pod runs, so Helm replaces all at once"):
+            run("""kubectl patch statefulset/rondel -p '{"spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}}}'""")
+            self.helm(f"{values} --set image.tag=typo --no-hooks")
+            run("kubectl delete pod rondel-0 rondel-1")
+            await_wrong_image(0, 1)
+            self.assertTrue(repair())
+
+        with self.step("only the first pod runs, so the last one restores the majority"):
+            self.helm(f"{values} --set image.tag=typo --no-hooks")
+            await_wrong_image(2)
+            run("kubectl delete pod rondel-1")
+            await_wrong_image(1, 2)
+            self.assertFalse(repair())
+
     def test_autoscaled(self):
         def size():
             return self.get("statefulset rondel")["spec"]["replicas"]

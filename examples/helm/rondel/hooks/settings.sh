@@ -10,7 +10,7 @@ for _ in $(seq 120); do
   esac
   if [ "$refusals" = 30 ]; then
     echo "$response" | tail -n 1
-    case $response in *"has not joined"*) echo "It may wait for older pods that cannot start: 'kubectl get pods' shows them. Delete those, and upgrade again." ;; esac
+    case $response in *"has not joined"*) echo "It may wait for older pods that cannot start: 'kubectl get pods' shows them. Upgrade again to replace them." ;; esac
     exit 1
   fi
   sleep 1

@@ -4,19 +4,31 @@
 {{ include "rondel.job" (dict "root" . "name" "check" "hook" "pre-upgrade" "service" (print $name "-members")) }}
 {{- end }}
 {{- /*
-A StatefulSet replaces a pod only when the one before is ready, and no agent is ready without the others. So it cannot repair
-pods that all fail to start. Then this hook takes its name: Helm deletes the StatefulSet for it, and creates it again with all
-pods at once. The volumes stay. With `autoscaled`, the new one would have lost its size.
+A StatefulSet replaces its last pod first, and the next only when that is ready, which takes a majority. So it cannot repair a
+cluster in which too many pods fail to start. Then this hook takes its name: Helm deletes the StatefulSet for it, and creates it
+again with all pods at once. The volumes stay.
 */}}
-{{- $hasPods := false }}
-{{- $running := false }}
-{{- range until (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int) }}
-{{- with lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) }}
-{{- $hasPods = true }}
-{{- range .status.containerStatuses }}{{ if and (eq .name "rondel") .state.running }}{{ $running = true }}{{ end }}{{ end }}
+{{- $size := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int }}
+{{- $anyReady := false }}
+{{- $anyDown := false }}
+{{- $failing := 0 }}
+{{- range $ordinal := until $size }}
+{{- with lookup "v1" "Pod" $.Release.Namespace (print $name "-" $ordinal) }}
+{{- $agent := dict }}
+{{- range .status.containerStatuses }}{{ if eq .name "rondel" }}{{ $agent = . }}{{ end }}{{ end }}
+{{- if $agent.ready }}{{ $anyReady = true }}{{ end }}
+{{- if not ($agent.state).running }}
+{{- $anyDown = true }}
+{{- /* A pod that waits for a node or its first start may come from a scale-up. The last pod gets the new values in any case. */}}
+{{- $isNew := or (not $agent) (has (dig "state" "waiting" "reason" "" $agent) (list "ContainerCreating" "PodInitializing")) }}
+{{- if not (or $isNew (eq (add1 $ordinal) $size)) }}{{ $failing = add1 $failing }}{{ end }}
 {{- end }}
 {{- end }}
-{{- if and $hasPods (not $running) (not .Values.autoscaled) }}
+{{- end }}
+{{- $nobodyServes := and $anyDown (not $anyReady) }}
+{{- /* Without volumes, an agent that still serves would take the last copies of its sessions with it. */}}
+{{- $noMajority := and $anyDown (ge (mul 2 $failing) $size) (include "rondel.hasStorage" .) }}
+{{- if or $nobodyServes $noMajority }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

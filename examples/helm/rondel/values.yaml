@@ -46,7 +46,8 @@ service:
     - { name: http, port: 80, targetPort: 8780 }
 
 storage:
-  # Without volumes, sessions are only in memory. They are lost when all pods stop at once.
+  # Without volumes, each agent logs its sessions to an emptyDir on its node. They survive a restart of the containers,
+  # but are lost when all pods are deleted at once. `session { save_on_stop = false }` in `config` keeps them off the disk.
   enabled: true
   size: 2Gi
   className: ""

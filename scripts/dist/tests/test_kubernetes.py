@@ -350,6 +350,12 @@ class Chart(KubernetesTest):
             self.await_size(3)
             self.assertEqual(run([*redis, "GET", "key"]), "1")
 
+        with self.step("a kill of all agents keeps the keys, since each pod keeps its emptyDir"):
+            self.assertEqual(self.settings()["session.durability"], "async")
+            self.kill_all()
+            self.await_size(3)
+            eventually(lambda: self.assertEqual(run([*redis, "GET", "key"]), "1"))
+
         with self.step("the API server accepts all values"):
             values = ("existingSecret=mine,replicas=5,storage.className=fast,env[0].name=A,envFrom[0].secretRef.name=s,volumes[0].name=v,"
                       "secrets={tls},podAnnotations.a=b,podLabels.a=b,nodeSelector.a=b,priorityClassName=high,serviceAccount.name=mine,"

@@ -170,7 +170,12 @@ func (a *Agent) fail(err error) {
 // Close finishes requests, hands this member's sessions over and ends Run, within ctx.
 // The member will come back, unless leave_on_terminate is set or its StatefulSet has been scaled down.
 func (a *Agent) Close(ctx context.Context) error {
-	if node := a.config.Get().Node; node.LeaveOnTerminate || len(a.pod.scaledAway(ctx, stopRetry, node.Name)) > 0 {
+	deadline := time.Now().Add(stopRetry)
+	if node := a.config.Get().Node; node.LeaveOnTerminate {
+		a.Lifecycle.TryLeave(ctx)
+	} else if len(a.pod.scaledAway(ctx, stopRetry, node.Name)) > 0 {
+		// A pod that stays may be restarting, and this one has no later chance. TryLeave logs a refusal that lasts.
+		_, _ = retry(ctx, time.Until(deadline), func() (any, error) { return nil, a.Cluster.MayLeave(ctx) })
 		a.Lifecycle.TryLeave(ctx)
 	}
 	return a.Stop(ctx)

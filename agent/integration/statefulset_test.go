@@ -292,6 +292,24 @@ func TestStatefulSet_scalesDownDuringAShortOutageOfTheAPI(t *testing.T) {
 	})
 }
 
+func TestStatefulSet_scalesDownWhileTheOnlyPodThatStaysRestarts(t *testing.T) {
+	for _, down := range []time.Duration{2 * time.Second, 10 * time.Second, 25 * time.Second} {
+		t.Run(down.String(), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				s := newStatefulSet(t, 3, config.Disk)
+				s.Stop("m1")
+				<-time.After(10 * time.Second)
+				var scaling sync.WaitGroup
+				scaling.Go(func() { s.scale(1, 0) })
+				<-time.After(down)
+				s.Restart("m1", true)
+				scaling.Wait()
+				s.wantWhole()
+			})
+		})
+	}
+}
+
 func TestStatefulSet_advisesToScaleBackIfMostPodsCouldNotLeave(t *testing.T) {
 	for name, obstacle := range map[string]func(s *statefulSet) (end func()){
 		"the API is down": func(s *statefulSet) func() {

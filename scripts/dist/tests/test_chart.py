@@ -1,4 +1,7 @@
 """Checks what the Helm chart renders, without a cluster."""
+import json
+import re
+import shutil
 import tempfile
 import textwrap
 import unittest
@@ -10,6 +13,24 @@ from kubernetes import CHART
 
 def render(template, *arguments):
     return run(["helm", "template", "rondel", CHART, "--show-only", f"templates/{template}.yaml", *arguments])
+
+
+def render_in_cluster(pods, *arguments):
+    """Renders a copy of the chart in which `lookup` finds a StatefulSet with pods in these states."""
+    found = {"StatefulSet/": {"items": []}}
+    if pods:
+        found["StatefulSet/rondel"] = {"spec": {"replicas": len(pods)}}
+    for i, pod in enumerate(pods):
+        state = {"running": {"startedAt": "now"}} if pod in ("ready", "unready") else {"waiting": {"reason": pod}}
+        agent = {"name": "rondel", "ready": pod == "ready", "state": state}
+        found[f"Pod/rondel-{i}"] = {"status": {} if pod == "unscheduled" else {"containerStatuses": [agent]}}
+    with tempfile.TemporaryDirectory() as directory:
+        chart = shutil.copytree(CHART, Path(directory, "rondel"))
+        (chart / "found.json").write_text(json.dumps(found))
+        for file in (chart / "templates").iterdir():
+            stand_in = r'dig (print \1 "/" \2) dict ($.Files.Get "found.json" | fromJson)'
+            file.write_text(re.sub(r'lookup "\S+" ("\w+") \S+ (\([^()]*\)|\$name|"")', stand_in, file.read_text()))
+        return run(["helm", "template", "rondel", chart, *arguments])
 
 
 class Templates(unittest.TestCase):
@@ -28,6 +49,32 @@ class Templates(unittest.TestCase):
         self.assertNotIn("replicas:", render("statefulset", "--set", "autoscaled=true,replicas=5"))
         self.assertIn("bootstrap_expect = 3", render("configmap", "--set", "autoscaled=true"))
         self.assertIn("bootstrap_expect = 5", render("configmap", "--set", "autoscaled=true,replicas=5"))
+
+    def test_autoscaled_keeps_the_running_size(self):
+        for running, values, size in (0, "", 3), (0, ",replicas=5", 5), (4, "", 4), (4, ",replicas=5", 4):
+            with self.subTest(running=running, values=values):
+                self.assertIn(f"\n  replicas: {size}\n", render_in_cluster(["ready"] * running, "--set", f"autoscaled=true{values}"))
+
+    def test_all_pods_are_replaced_only_if_a_rollout_would_stall(self):
+        def replaces_all(pods, values="autoscaled=true"):
+            return render_in_cluster(pods.split(), "--set", values).count("\nkind: StatefulSet\n") == 2
+
+        for pods, expected in {
+            "": False,
+            "ready ready ready": False,
+            "unready unready unready": False,
+            "ErrImagePull ErrImagePull ErrImagePull": True,
+            "unscheduled unscheduled unscheduled": True,
+            "CrashLoopBackOff CrashLoopBackOff ready": True,
+            "unready CrashLoopBackOff CrashLoopBackOff": True,
+            "ready CrashLoopBackOff CrashLoopBackOff": False,
+            "ready CrashLoopBackOff": False,
+            "ready ErrImagePull ErrImagePull ErrImagePull ErrImagePull": True,
+            "ready unscheduled unscheduled ContainerCreating ContainerCreating": False,
+        }.items():
+            with self.subTest(pods):
+                self.assertEqual(replaces_all(pods), expected)
+        self.assertFalse(replaces_all("CrashLoopBackOff CrashLoopBackOff ready", "storage.enabled=false"))
 
     def test_disk_is_only_a_default(self):
         for config, is_default in {

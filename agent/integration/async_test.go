@@ -85,6 +85,33 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 	}
 }
 
+// The others run for so long without the agent that has stopped last that they forget their own deletions.
+func TestAsync_logoutsOfAnAgentThatReturnsHoursLater(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		for _, name := range []string{"login", "logout", "laterLogout", "again"} {
+			eachKey(t, c, "m1", "SET "+name+"%d ann", "OK")
+		}
+		eachKey(t, c, "m1", "DEL again%d", "1")
+		c.Stop("m1")
+		time.Sleep(10 * time.Second)
+		c.Stop("m2")
+		time.Sleep(10 * time.Second)
+		eachKey(t, c, "m3", "DEL logout%d", "1")
+		c.Stop("m3")
+		c.Restart("m1", true)
+		c.Restart("m2", true)
+		time.Sleep(61 * time.Second)
+		eachKey(t, c, "m1", "DEL laterLogout%d", "1")
+		eachKey(t, c, "m1", "SET again%d bob", "OK")
+		time.Sleep(70 * time.Minute)
+		c.Restart("m3", true)
+		wantLoginsOnly(t, c)
+		eachKey(t, c, "m3", "EXISTS laterLogout%d", "0")
+		eachKey(t, c, "m3", "GET again%d", "bob")
+	})
+}
+
 // The only holder returns after the others, and after longer than tombstones are kept.
 func TestAsync_lateAgentAfterANight(t *testing.T) {
 	inBubble(t, func(t *testing.T) {

@@ -30,10 +30,12 @@ func (s *Store) AddHint(e *session.Entry, since int64) {
 	}
 }
 
-// HintSlot has the owner merge this member's copy of a slot (S11).
-func (s *Store) HintSlot(h ring.Slot) {
+// HintSlot has the owner merge some records of this member's copy of a slot (S11).
+func (s *Store) HintSlot(h ring.Slot, which func(*session.Entry) bool) {
 	for _, e := range session.ByUse(s.Records.InSlot(h)) {
-		s.AddHint(e, s.view.now.Mono)
+		if which(e) {
+			s.AddHint(e, s.view.now.Mono)
+		}
 	}
 }
 

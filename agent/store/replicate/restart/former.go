@@ -28,11 +28,13 @@ func (r *Restart) FollowCopies(old *ring.Table) {
 		clear(r.former)
 	case !r.view.IsNamed():
 		r.noteCopies(old)
-	case me.Discards > r.store.Discards(): // the others may have dropped tombstones since (E2)
+	case me.Discards > r.store.Discards(): // the others may have dropped tombstones since (E2), so only its own still count
+		r.noteCopies(old)
+		r.handOffCopies(me, func(e *session.Entry) bool { return e.Dead })
 		clear(r.former)
 	default:
 		r.noteCopies(old)
-		r.handOffCopies(me)
+		r.handOffCopies(me, func(*session.Entry) bool { return true })
 	}
 	r.offerCopies()
 }
@@ -55,17 +57,18 @@ func (r *Restart) noteCopies(t *ring.Table) {
 	}
 }
 
-// handOffCopies has the copies merged whose slots have restarted from another one, and forgets those that nobody needs.
-func (r *Restart) handOffCopies(me *ring.Member) {
+// handOffCopies has some records of the copies merged whose slots have restarted from another one. It forgets the copies
+// that nobody needs.
+func (r *Restart) handOffCopies(me *ring.Member, which func(*session.Entry) bool) {
 	table := r.view.Table()
-	if table.Settings.Async && !r.named && !me.OldDisk { // it was not away for long while the cluster ran
-		r.store.RenewHints(func(*session.Entry) bool { return true })
+	if table.Settings.Async && !r.named && !me.OldDisk { // the time in which no member ran does not count
+		r.store.RenewHints(which)
 	}
 	for h := ring.Slot(0); h < ring.Slots && len(r.former) > 0; h++ {
 		switch x, ok := r.former[h]; {
 		case !ok, table.Slots[h].InSyncHas(r.view.Self()):
 		case table.Slots[h].Reset > x.epoch && (!x.isLoaded || !me.OldDisk):
-			r.store.HintSlot(h)
+			r.store.HintSlot(h, which)
 		case table.Slots[h].Reset <= x.epoch && (me.MayBeAway() || table.Stalled(h)):
 			continue // No deletion settles meanwhile (E7), so a later merge undoes none.
 		}

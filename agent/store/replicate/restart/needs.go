@@ -27,7 +27,7 @@ type store interface {
 	ForgetCheckpoint()
 	GiveUpLoaded()
 	DropOldHints()
-	HintSlot(h ring.Slot)
+	HintSlot(h ring.Slot, which func(*session.Entry) bool)
 	Holds(h ring.Slot) replica.Holding
 	HoldsLoaded(h ring.Slot) replica.Holding
 	IsOutdated() bool

@@ -33,7 +33,7 @@ var mutations = []mutation{
 		"OldDisk {\n\t\tr.store.GiveUpLoaded()", "OldDisk {"}, {"store/replicate/side.go",
 		"n.Restart.OnSettled(m.Settled)", ""}}},
 	{"former copies are not merged (S11)", "TestSim_bestLogReturnsLast", "", []edit{{"store/replicate/restart/former.go",
-		"r.store.HintSlot(h)", ""}}},
+		"r.store.HintSlot(h, which)", ""}}},
 	{"a slot with an heir waits for its holders (S11)", "TestSim_allMembersCrash", "", []edit{{"ring/leader/restart.go",
 		"heir == nil || heir.OldDisk ||", "heir == nil || !heir.OldDisk ||"}}},
 	{"keys stay blind while their holders are late (S9)", "TestSim_lateMember", "", []edit{{"store/replicate/run/env.go",

@@ -111,10 +111,13 @@ func (d *Draft) PlanHomes(seen *Observed) (even bool) {
 		if surplus <= 0 {
 			continue
 		}
+		var to *share
 		for _, h := range d.cheapest(from.num, surplus, seen) {
 			// Only its owner's last report says that a slot is as cheap to move as it seems.
 			isReady := !seen.Arriving && d.t.Slots[h].Owner == from.num && seen.Slots[h].Open
-			to := neediest(shares, room)
+			if to == nil || !to.needs(room) { // each further home costs connections to it and to its successors
+				to = neediest(shares, room)
+			}
 			if to == nil || !isReady && !from.forced {
 				continue
 			}
@@ -128,11 +131,15 @@ func (d *Draft) PlanHomes(seen *Observed) (even bool) {
 	return even
 }
 
+func (s *share) needs(room map[member.Number]int) bool {
+	return s.target > s.current && room[s.num] > 0
+}
+
 // neediest returns the member that lacks most slots and has room for one.
 func neediest(shares []share, room map[member.Number]int) (best *share) {
 	for i := range shares {
 		s := &shares[i]
-		if s.target > s.current && room[s.num] > 0 && (best == nil || s.target-s.current > best.target-best.current) {
+		if s.needs(room) && (best == nil || s.target-s.current > best.target-best.current) {
 			best = s
 		}
 	}

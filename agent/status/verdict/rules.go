@@ -133,19 +133,24 @@ func (f Facts) hasFailed(m *ring.Member) bool { return f.state(m.ID) >= failing 
 
 func (f Facts) network() (out []Finding) {
 	var tcp, udp []Finding
+	boots := make([]string, len(f.Present))
+	for i := range f.Present {
+		boots[i] = f.Present[i].Boot.String()
+	}
 	for _, from := range f.Present {
 		if len(from.NoTCP)+len(from.NoUDP) == 0 {
 			continue
 		}
-		for _, to := range f.Present {
-			if f.state(to.ID) == failing || to.NoDescriptors || from.NoDescriptors { // the network is not to blame
+		for i, to := range f.Present {
+			noTCP, noUDP := len(tcp) < maxLinks && slices.Contains(from.NoTCP, boots[i]), len(udp) < maxLinks && slices.Contains(from.NoUDP, boots[i])
+			if !noTCP && !noUDP || f.state(to.ID) == failing || to.NoDescriptors || from.NoDescriptors { // the network is not to blame
 				continue
 			}
-			if len(tcp) < maxLinks && slices.Contains(from.NoTCP, to.Boot.String()) {
+			if noTCP {
 				tcp = append(tcp, f.brokenLink(from, to, to.TCP+" (TCP)", false))
 			}
 			isExplained := f.state(from.ID) == sick || f.state(to.ID) == sick
-			if len(udp) < maxLinks && !isExplained && slices.Contains(from.NoUDP, to.Boot.String()) {
+			if noUDP && !isExplained {
 				udp = append(udp, f.brokenLink(from, to, to.UDP+" (UDP)", true))
 			}
 		}

@@ -107,8 +107,11 @@ func (s *Store) CompareClocks() { s.compareClocks(s.Clock.own + s.Clock.offset) 
 func (s *Store) compareClocks(likely int64) {
 	c, table := &s.Clock, s.view.table
 	maps.DeleteFunc(c.others, func(id member.ID, r reading) bool {
+		if s.view.now.Since(r.at) <= readingLife {
+			return false
+		}
 		m := table.ByID(id)
-		return (m == nil || m.State == ring.Down) && s.view.now.Since(r.at) > readingLife
+		return m == nil || m.State == ring.Down
 	})
 	epochs, unread := []int64{c.own}, 0
 	for i := range table.Members {

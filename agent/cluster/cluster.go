@@ -102,7 +102,6 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 		return nil, fmt.Errorf("bootstrap_config: %w", err)
 	}
 	c := &Cluster{started: time.Now(), config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs, offered: offeredProtocols(o.Dir)}
-	c.rollCalls.turn = make(chan struct{}, 1)
 	known, err := o.Dir.ClusterID()
 	if err != nil {
 		return nil, err
@@ -144,6 +143,7 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 		Profile: gossip.Profile(cfg.Join.Profile), Raft: raft, Roster: o.Roster, Transport: o.Transport, Sessions: o.Sessions, prober: prober, Log: o.Log,
 	})
 	o.Transport.OnUnreachable(c.onUnreachable)
+	c.handleRollCalls()
 	rpc.Handle(o.Transport, rpc.Settings, func(context.Context, wire.Hello, rpc.None) (memberSettings, error) {
 		return c.memberSettings(), nil
 	})

@@ -120,7 +120,7 @@ func (m *monitor) watchLinks(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(beat.Next(conditionEvery)):
+		case <-time.After(beat.Next(conditionEvery * m.Sessions.View().Table.Pace())): // each failure costs connections and gossip
 		}
 		m.links.probe(neighbours(m.Self, m.Roster.Others()), func(to gossip.Member) (r linkResult) {
 			r.tcp, r.udp = m.prober.responds(ctx, to), ctx.Err() == nil && m.Gossip.PingUDP(to) == nil

@@ -163,16 +163,16 @@ const manyMembers = 10
 func (c *Control) others(to member.ID) []member.ID {
 	var all, voters []member.ID
 	known := c.voters.Get()
-	for _, m := range c.Roster.Others() {
-		if m.ID == to {
+	for _, m := range c.Roster.Members() {
+		if m.ID == to || m.ID == c.Self || !m.IsPresent() {
 			continue
 		}
 		if all = append(all, m.ID); slices.Contains(known, m.ID) {
 			voters = append(voters, m.ID)
 		}
 	}
-	if len(all) < manyMembers || len(voters) == 0 {
-		return all
+	if len(all) < manyMembers || len(voters) == 0 { // a new member knows no voters yet
+		return all[:min(len(all), manyMembers)]
 	}
 	return voters
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 )
 
 const (
@@ -39,8 +41,28 @@ func (r *rollCalls) result(call func() []member.Boot) []member.Boot {
 	return r.silent
 }
 
-// Silent probes the members that gossip shows, and returns the runs that do not respond now.
+// Silent returns the runs that gossip shows, and that do not respond now. In a large cluster the leader finds that out
+// for all, or a health check of each agent would connect every member to all others.
 func (c *Cluster) Silent() []member.Boot {
+	leader, ok := c.Roster.Peer(c.LeaderID())
+	if !ok || leader.ID == c.Self || len(c.Roster.Members()) < manyMembers || !c.Sessions.View().Table.Speaks(member.Protocol7) {
+		return c.callRoll()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 3*rollCallTimeout) // it may have to finish an earlier one
+	defer cancel()
+	silent, err := rpc.Ask[[]member.Boot](ctx, c.Transport, leader.Addr, rpc.RollCall, rpc.None{})
+	if err != nil {
+		return []member.Boot{leader.Boot}
+	}
+	return silent
+}
+
+func (c *Cluster) handleRollCalls() {
+	c.rollCalls.turn = make(chan struct{}, 1)
+	rpc.Handle(c.Transport, rpc.RollCall, func(context.Context, wire.Hello, rpc.None) ([]member.Boot, error) { return c.callRoll(), nil })
+}
+
+func (c *Cluster) callRoll() []member.Boot {
 	if len(c.Roster.Others()) == 0 {
 		return nil
 	}

@@ -426,3 +426,7 @@ func (t *Table) Names(x Incarnation) bool {
 
 // MayBeAway reports whether the member may serve sessions without the others, or has done so lately.
 func (m *Member) MayBeAway() bool { return !m.Witness && m.State != Up && m.State != Leaving }
+
+// Pace returns by which factor the cluster stretches the time between pings and probes. Their number grows with the
+// square of its size, and members send most when they are short of CPU time. It is 1 below ten members.
+func (t *Table) Pace() time.Duration { return time.Duration(1 + len(t.Members)/10) }

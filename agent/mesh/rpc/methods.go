@@ -46,4 +46,5 @@ const (
 	TestWork        // whether the callee's link and disk finish work promptly
 	ProbeInstance   // how an instance at the callee treats a request
 	KeyNames        // that cookies stand for, as the callee has learned
+	RollCall        // which members do not respond to the callee
 )

@@ -64,7 +64,7 @@ func (x *complaint) makeBad(now time.Duration, p *Params) {
 }
 
 // noteSilence makes the link to a member bad if none of its lease requests has come for two seconds, although
-// gossip sees it. It reports whether this leader's links to most of the others are bad.
+// gossip sees it. In a large cluster, the members have longer to connect to a new leader. It reports whether this leader's links to most of the others are bad.
 func (c *Core) noteSilence(now time.Duration) (isMostlyBad bool) {
 	self := c.table.ByID(c.self)
 	running, bad := 0, 0
@@ -74,7 +74,11 @@ func (c *Core) noteSilence(now time.Duration) (isMostlyBad bool) {
 			continue
 		}
 		running++
-		if c.silence(now, c.run(m.Num)) > 2*c.p.Heard {
+		limit := 2 * c.p.Heard
+		if c.run(m.Num).asked == never { // a new leader that gave way to this load would only pass it on
+			limit += (c.table.Pace() - 1) * c.p.Heard / 2
+		}
+		if c.silence(now, c.run(m.Num)) > limit {
 			c.run(self.Num).complaint(m.Incarnation(), silent).makeBad(now, &c.p)
 		}
 		if slices.ContainsFunc(c.run(self.Num).complaints, func(x complaint) bool { return x.about == m.Incarnation() && x.isBad(now) }) {

@@ -61,7 +61,7 @@ func (n *Node) search() {
 			all = append(all, x)
 		}
 	}
-	if standing.Pace(n.Table()) > 1 { // in a large cluster, pings from all to all would starve it
+	if n.Table().Pace() > 1 { // in a large cluster, pings from all to all would starve it
 		all = slices.DeleteFunc(all, func(x ring.Incarnation) bool {
 			return !n.Peers.IsPingDue(x.Num) || !n.driver.Standing().Seeks(x.Num, n.Now().Mono, n.Table(), n.Sender())
 		})
@@ -153,7 +153,7 @@ func (n *Node) learnOfSaved(from ring.Incarnation, m *message.Pong) {
 // mayHaveSplit reports whether this member has had no lease for so long that others may have served its slots.
 func (n *Node) mayHaveSplit() bool {
 	// The others may have requested their last leases a little earlier.
-	return !n.Refuses() && n.lease.SentAt() != 0 && n.Now().Since(n.lease.SentAt()) > standing.Patience-2*n.Params.Renew
+	return !n.Refuses() && n.lease.SentAt() != 0 && n.Now().Since(n.lease.SentAt()) > standing.PatienceIn(n.Table())-2*n.Params.Renew
 }
 
 // Alive takes the processes that gossip sees alive, and the members that vote in Raft.

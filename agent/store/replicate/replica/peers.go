@@ -8,7 +8,6 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/standing"
 )
 
 // Peers sends a member's messages, and keeps what it observes of the other members.
@@ -190,7 +189,7 @@ func (s *Peers) post(to ring.Incarnation, m message.Message, bulk bool, after ui
 func (s *Peers) needsTable(m message.Message) bool {
 	switch m.(type) {
 	case *message.Ping, *message.Pong:
-		return standing.Pace(s.view.table) == 1
+		return s.view.table.Pace() == 1
 	}
 	return true
 }

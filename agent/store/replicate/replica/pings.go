@@ -6,7 +6,6 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/standing"
 )
 
 // Ping asks a process for a sign of life. The nonce is the time, unless two have the same.
@@ -33,7 +32,7 @@ func (s *Peers) PingAgain(num member.Number) {
 
 // IsPingDue reports whether a member's last ping is old enough for another.
 func (s *Peers) IsPingDue(num member.Number) bool {
-	return s.view.now.Since(int64(s.Peer(num).pinged)) >= standing.Pace(s.view.table)*s.view.Params.Resend
+	return s.view.now.Since(int64(s.Peer(num).pinged)) >= s.view.table.Pace()*s.view.Params.Resend
 }
 
 // NextPing returns a number that only the nonces of future pings reach.

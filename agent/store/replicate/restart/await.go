@@ -72,7 +72,7 @@ func (r *Restart) isBehind() bool { return r.awaits && r.IsUnsure() }
 // must wait. If it has hinted records, it would take them along at a stop, so its word counts only while it answers.
 func (r *Restart) OnPeerIsSure(x ring.Incarnation, hasHints bool) {
 	if hasHints {
-		r.voucher, r.vouchedUntil = x, r.view.Now().Mono+int64(standing.Pace(r.view.Table())*standing.LostAfter)
+		r.voucher, r.vouchedUntil = x, r.view.Now().Mono+int64(r.view.Table().Pace()*standing.LostAfter)
 	} else {
 		r.unsureOf = nil
 	}

@@ -23,7 +23,7 @@ const (
 )
 
 const (
-	// Patience is how long a member waits before it serves alone. A shorter fault splits nothing, and most
+	// Patience is how long a member of a small cluster waits before it serves alone. A shorter fault splits nothing, and most
 	// Redis clients wait for 5 s.
 	Patience = 4 * time.Second
 	// electionWait is added while a majority of the voters is in reach.
@@ -35,9 +35,13 @@ const (
 	LostAfter = 1500 * time.Millisecond
 )
 
-// Pace returns by which factor a cluster stretches the time between pings. Their number grows with the square of its
-// size, and members send most when they are short of CPU time. It is 1 below ten members.
-func Pace(t *ring.Table) time.Duration { return time.Duration(1 + len(t.Members)/10) }
+// PatienceIn returns how long a member of a cluster waits before it serves alone. That takes a connection from each
+// member to all others, and so does the merge afterwards. If a large cluster has lost its leader for lack of CPU time,
+// those would keep the overload going. So it gives its voters a second more to respond for each ten members.
+func PatienceIn(t *ring.Table) time.Duration { return Patience + (t.Pace()-1)*time.Second }
+
+// electionPatience is PatienceIn for a member that reaches a majority of the voters. It grows like the number of connections.
+func electionPatience(t *ring.Table) time.Duration { return Patience + t.Pace()*t.Pace()*electionWait }
 
 // Standing is one member's state. Its times are nanoseconds on the member's own clock.
 type Standing struct {
@@ -99,9 +103,9 @@ func (s *Standing) Seeks(num member.Number, now int64, t *ring.Table, self ring.
 	if s.alone || s.invited || slices.Contains(s.voters, num) {
 		return true
 	}
-	limit := Patience
+	limit := PatienceIn(t)
 	if s.reachesMajority(now, t, self) {
-		limit += electionWait
+		limit = electionPatience(t)
 	}
 	return time.Duration(now-s.contact) > limit-LostAfter || t.Member(self.Num).Boot != self.Boot && time.Duration(now-s.started) > limit
 }
@@ -173,7 +177,7 @@ func (s *Standing) OnPause(d time.Duration) {
 // Tick has a member in serve mode begin to serve alone when that is due, and follows its side. It reports
 // whether either has changed.
 func (s *Standing) Tick(now int64, t *ring.Table, self ring.Incarnation) (changed bool) {
-	if s.pace = Pace(t); !s.alone && (s.withheld > 0 || s.awaiting || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
+	if s.pace = t.Pace(); !s.alone && (s.withheld > 0 || s.awaiting || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
 		return false
 	}
 	var side []ring.Incarnation
@@ -207,11 +211,11 @@ func (s *Standing) hasWaited(now int64, t *ring.Table, self ring.Incarnation) bo
 	case s.invited && waited > searchAfter:
 		return true
 	case s.reachesMajority(now, t, self):
-		return waited > Patience+electionWait
+		return waited > electionPatience(t)
 	case s.isLast(now, t, self):
 		return named || waited > searchAfter
 	}
-	return waited > Patience
+	return waited > PatienceIn(t)
 }
 
 // isIgnored reports whether gossip sees a process that may have a lease and does not answer. It may have

@@ -30,3 +30,30 @@ func TestTick_waitsForAProcessThatHasReplacedAnother(t *testing.T) {
 		}
 	}
 }
+
+func TestTick_aLargeClusterWaitsForItsVotersAndPingsNobodyElse(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		members      int
+		votersAnswer bool
+		want         time.Duration
+	}{{9, false, 4 * time.Second}, {9, true, 6 * time.Second}, {100, false, 14 * time.Second}, {100, true, 246 * time.Second}} {
+		table := &ring.Table{}
+		for num := range member.Number(tc.members) {
+			table.Members = append(table.Members, ring.Member{Num: num + 1, Boot: member.Boot{byte(num + 1)}, State: ring.Up})
+		}
+		s, now, self := Start(0), time.Duration(0), table.Members[8].Incarnation()
+		s.OnGossip(nil, []member.Number{1, 2, 3})
+		for ; now < time.Hour && !s.Tick(int64(now), table, self); now += 100 * time.Millisecond {
+			for i := 0; i < 2 && tc.votersAnswer; i++ {
+				s.OnAnswer(table.Members[i].Incarnation(), int64(now), false)
+			}
+			if seeks := s.Seeks(4, int64(now), table, self); seeks != (now > tc.want-LostAfter) {
+				t.Fatalf("%+v: after %v it seeks a member that is no voter: %v", tc, now, seeks)
+			}
+		}
+		if now != tc.want+100*time.Millisecond {
+			t.Errorf("%+v: it serves alone after %v", tc, now)
+		}
+	}
+}

@@ -81,7 +81,8 @@ func (g *Service) eject(i *Instance, o *route.Outlier, now time.Time) time.Durat
 	d := min(o.EjectFor<<min(i.ejections, 16), o.MaxEject)
 	i.ejections++
 	i.failuresInRow.Store(0)
-	i.returnTime.Store(int64(max(i.SlowStart, d)))
+	// A slower return would keep the first clients of a sick instance waiting longer, since it takes several to eject it.
+	i.returnTime.Store(int64(max(i.SlowStart, o.EjectFor)))
 	i.keepOut(now.Add(d))
 	return d
 }

@@ -143,6 +143,8 @@ type visitor struct {
 	instance        int
 	page            uint64
 	pause, patience time.Duration
+	stays           bool          // at the instance to which an ejection has moved it
+	extra           time.Duration // is how much longer its requests take than those of others for the page, at any instance
 }
 
 func (m *model) add(n int, v visitor) {
@@ -167,7 +169,10 @@ func (m *model) load(v visitor) {
 	if all[at].isEjected(m.now) {
 		at = (at + 1) % 3
 	}
-	i, takes, w := all[at], m.takes(at, v.page), &Wait{Client: v.client, Page: v.page, Since: m.now, Counts: true}
+	if v.stays {
+		v.instance = at
+	}
+	i, takes, w := all[at], m.takes(at, v.page)+v.extra, &Wait{Client: v.client, Page: v.page, Since: m.now, Counts: true}
 	waits := min(takes, v.patience)
 	if waits > time.Second {
 		m.after(time.Second, func() { i.BeginWait(w) })
@@ -332,6 +337,59 @@ func TestStuck_slowInstanceStaysOutLongerEachTime(t *testing.T) {
 	m.run(5*time.Minute, func() bool { return len(m.ejections) == 4 })
 	if want := []time.Duration{10 * time.Second, 20 * time.Second, 40 * time.Second, 80 * time.Second}; !slices.Equal(m.ejections, want) {
 		t.Errorf("ejections %v", m.ejections)
+	}
+}
+
+// A returning instance has only new users, so its next ejection has to wait for the third one. That must not take
+// longer each time.
+func TestStuck_laterEjectionsTakeNoLongerThanTheSecond(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(10) {
+		m, v := newModel(t, seed, 1), visitor{page: article, pause: time.Second, patience: 8 * time.Second, stays: true}
+		m.addEverywhere(12, v)
+		m.takes = sickAt(20*time.Second, article)
+		m.run(15*time.Second, m.isOut)
+		for n := 2; n <= 5; n++ {
+			m.run(5*time.Minute, func() bool { return !m.isOut() })
+			returned, third, users, due := m.now, m.now, 0, 0.0
+			for ; !m.isOut() && m.now.Sub(returned) < 2*time.Minute; m.run(time.Second, m.isOut) {
+				share := m.proxies[0].service.members[0].share(m.now)
+				if due += share / (share + 2); due >= float64(users+1) { // the site gets one new user a second
+					if users++; users == severalClients {
+						third = m.now
+					}
+					v.client = uint64(10*n + users)
+					m.load(v)
+				}
+			}
+			if took, late := m.now.Sub(returned), m.now.Sub(third); took > 25*time.Second || late > 10*time.Second {
+				t.Errorf("seed %d: ejection %d comes %v after the return, and %v after the third user", seed, n, took, late)
+			} else if seed == 0 {
+				t.Logf("ejection %d comes %v after the return, and %v after the third user", n, took, late)
+			}
+		}
+	}
+}
+
+// This is a known limit. Slow requests for a page that is quick for others leave the same evidence as a slow instance
+// with as many users, so a rule that spares the one also spares the other.
+func TestStuck_mixedPageLooksLikeASlowInstance(t *testing.T) {
+	t.Parallel()
+	evidence := func(atInstance, ofRequests time.Duration) (all []Delays) {
+		m := newModel(t, 1, 1)
+		m.takes = sickAt(step+atInstance, article)
+		m.add(4, visitor{page: article, pause: time.Second, patience: never, extra: ofRequests})
+		m.add(10, visitor{instance: 1, page: article, pause: time.Second, patience: never})
+		if !m.run(15*time.Second, func() bool {
+			all = append(all, m.proxies[0].service.members[0].Delays())
+			return m.isOut()
+		}) {
+			t.Errorf("no ejection if the instance adds %v and the requests add %v", atInstance, ofRequests)
+		}
+		return all
+	}
+	if sick, mixed := evidence(20*time.Second, 0), evidence(0, 20*time.Second); !slices.Equal(sick, mixed) {
+		t.Errorf("the evidence differs:\n%v\n%v", sick, mixed)
 	}
 }
 

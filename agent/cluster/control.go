@@ -171,8 +171,8 @@ func (c *Control) others(to member.ID) []member.ID {
 			voters = append(voters, m.ID)
 		}
 	}
-	if len(all) < manyMembers || len(voters) == 0 { // a new member knows no voters yet
-		return all[:min(len(all), manyMembers)]
+	if len(all) < manyMembers || len(voters) == 0 {
+		return all
 	}
 	return voters
 }

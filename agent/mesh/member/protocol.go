@@ -18,7 +18,7 @@ const (
 	Protocol4 Protocol = 4 // release 7944fcee
 	Protocol5 Protocol = 5 // release 3c72b741
 	Protocol6 Protocol = 6 // release e4bf5682
-	Protocol7 Protocol = 7 // adds the time of last use to records, and tells deletions from other ends of a session
+	Protocol7 Protocol = 7 // adds times of last use, marks of deletions, holds, the async log, and messages that list only changes
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks: that of the previous
 	// release, and its own, which are the same until something is added. It reads the data of all.

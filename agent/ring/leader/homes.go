@@ -27,6 +27,7 @@ const (
 type homeKey struct {
 	num     member.Number
 	up, out bool
+	placed  bool
 	weight  uint16
 }
 
@@ -37,7 +38,7 @@ func (o *homes) plan(now time.Duration, d *ring.Draft, by *ring.Observed) {
 	for _, num := range t.Order {
 		m := t.Member(num)
 		keys = append(keys, homeKey{
-			num: num, up: m.State == ring.Up, weight: m.Weight,
+			num: num, up: m.State == ring.Up, weight: m.Weight, placed: m.Placed,
 			out: m.Drain || m.Witness || m.State == ring.Leaving || by.Reaped[num],
 		})
 	}

@@ -70,3 +70,14 @@ func TestPlan_onlyRoutineTablesWait(t *testing.T) {
 		t.Error("a failure has waited")
 	}
 }
+
+func TestHomes_becomeEvenWhenADrainEndsAnOperatorsPlacement(t *testing.T) {
+	t.Parallel()
+	s := newBusyStage(t, 3)
+	s.step(CommandReceived{Command: Move{Slots: 50, From: s.holder(1).Num, To: s.holder(2).Num}})
+	if s.run(time.Minute); s.table.Moving() != 0 || s.homesOf(2) < 391 {
+		t.Fatalf("after the move, %d slots have to move, and the member has %d homes", s.table.Moving(), s.homesOf(2))
+	}
+	s.step(CommandReceived{Command: Drain{Num: s.holder(3).Num, On: false}})
+	s.until(time.Minute, "no slot has to move", func() bool { return s.table.Moving() == 0 })
+}

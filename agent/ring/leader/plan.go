@@ -13,7 +13,7 @@ import (
 // applies every table, so a cluster waits 100 ms for each ten members. That must stay below Params.Heard, or the
 // proofs that one plan asks for would be too old for the next.
 func (c *Core) mayWait(now time.Duration) bool {
-	gap := min(time.Duration(len(c.gossip)/10)*100*time.Millisecond, c.p.Heard/2)
+	gap := min((c.table.Pace()-1)*100*time.Millisecond, c.p.Heard/2)
 	if now-c.planned >= gap || len(c.requests.stops)+len(c.requests.commands) > 0 {
 		return false
 	}

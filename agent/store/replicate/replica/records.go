@@ -96,7 +96,7 @@ const MaxClockSkew = 5 * time.Minute
 
 // MayCreate reports whether a write may create the session of an id. The id must be
 // younger than session.ttl, so that no tombstone has to outlive that. A member that is
-// alone accepts only ids that were issued since it lost contact: other members may
+// alone accepts only ids that were issued shortly before that, or since: other members may
 // have the sessions of older ones.
 func (s *Store) MayCreate(h ring.Slot, id session.ID) bool {
 	parts, err := s.view.keys.ParseAny(string(id))

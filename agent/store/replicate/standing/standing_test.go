@@ -35,10 +35,17 @@ func TestTick_aLargeClusterWaitsForItsVotersAndPingsNobodyElse(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		members      int
+		protocol     member.Protocol
 		votersAnswer bool
 		want         time.Duration
-	}{{9, false, 4 * time.Second}, {9, true, 6 * time.Second}, {100, false, 14 * time.Second}, {100, true, 246 * time.Second}} {
-		table := &ring.Table{}
+	}{
+		{9, 7, false, 4 * time.Second}, {9, 7, true, 6 * time.Second},
+		{100, 7, false, 14 * time.Second}, {100, 7, true, 246 * time.Second},
+		{100, 6, false, 4 * time.Second}, {100, 6, true, 6 * time.Second},
+	} {
+		draft := ring.NewDraft(&ring.Table{})
+		draft.RaiseProtocol(tc.protocol)
+		table := draft.Table()
 		for num := range member.Number(tc.members) {
 			table.Members = append(table.Members, ring.Member{Num: num + 1, Boot: member.Boot{byte(num + 1)}, State: ring.Up})
 		}

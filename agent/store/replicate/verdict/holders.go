@@ -25,7 +25,7 @@ func (j *Judge) mayServeBlind(h ring.Slot) bool { return !j.view.Refuses() && j.
 func (j *Judge) HasLateHolders(h ring.Slot) bool { return j.restart.HasLateHolders(h) }
 
 // hasWaitedFor reports whether this member may create sessions without a slot's holders. A stand-in waits for silent
-// ones as long as these wait before they serve alone, so that a short outage splits nothing.
+// ones as long as these wait in a small cluster before they serve alone, so that a short outage splits nothing.
 func (j *Judge) hasWaitedFor(h ring.Slot) bool {
 	mayAnswer := func(x ring.Incarnation) bool { return !j.peers.IsSilent(x.Num, standing.Patience) }
 	switch {

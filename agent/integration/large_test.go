@@ -26,6 +26,9 @@ func TestLargeCluster_sharesBusySlotsAndAsksTheLeaderWhoIsSilent(t *testing.T) {
 		}
 		next := 0
 		c.Await("all have their shares", time.Minute, func() bool {
+			if why := c.Member("m1").Status.Unready(); len(why) > 0 {
+				t.Fatalf("while slots move, a restart is forbidden: %v", why)
+			}
 			next++
 			p.want(fmt.Sprintf("SET key%d new", next%3000), "OK")
 			return c.Member("m1").Sessions.View().Table.Moving() == 0

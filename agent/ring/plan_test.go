@@ -92,6 +92,26 @@ func TestDraft_busySlotsMoveLast(t *testing.T) {
 	}
 }
 
+func TestTable_aSlotThatMovesLacksNoCopies(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 6, Settings{Replicas: 2})
+	d := NewDraft(w.table)
+	d.MoveHomes(1, 1, 4, &w.seen)
+	w.apply(d)
+	h := Slot(slices.IndexFunc(w.table.Slots[:], func(s SlotState) bool { return s.Home != s.Owner }))
+	if !w.table.Short(h) || w.table.LacksCopies(h) {
+		t.Errorf("a slot that moves: short %v, lacks copies %v", w.table.Short(h), w.table.LacksCopies(h))
+	}
+	d = NewDraft(w.table)
+	if d.member(5).Zone = "other"; !d.Table().LacksCopies(h) {
+		t.Error("it lacks no copy although a wanted zone has none")
+	}
+	d = NewDraft(w.table)
+	if d.MarkDown(2); !d.Table().LacksCopies(h) {
+		t.Error("it lacks no copy although a holder is down")
+	}
+}
+
 func TestDraft_slotThatRefusesWritesTakesSlowMembers(t *testing.T) {
 	t.Parallel()
 	d := NewDraft(newWorld(t, 3, Settings{Replicas: 2, Refuse: true, MinCopies: 2}).table)

@@ -358,6 +358,25 @@ func (t *Table) Short(h Slot) bool {
 	})
 }
 
+// LacksCopies reports whether h has fewer copies than it should, or has them in fewer zones. Unlike Short it is
+// false for a slot whose copies only move to other members.
+func (t *Table) LacksCopies(h Slot) bool {
+	if !t.Short(h) {
+		return false
+	}
+	want, copies := t.Want(h), 0
+	wantedZones, zones := map[string]bool{}, map[string]bool{}
+	for _, num := range want {
+		wantedZones[t.Member(num).Zone] = true
+	}
+	for _, x := range t.Slots[h].InSync {
+		if m := t.Member(x.Num); t.Names(x) && m.State == Up && m.HoldsCopies() {
+			copies, zones[m.Zone] = copies+1, true
+		}
+	}
+	return copies < len(want) || len(zones) < len(wantedZones)
+}
+
 // Replicas returns how many copies a session should have beside its owner's: as many as the
 // settings ask for, if there are enough members. A failed member counts until it has left.
 func (t *Table) Replicas() int {

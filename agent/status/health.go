@@ -111,7 +111,7 @@ func (s *Status) shortSlots(t *ring.Table) int {
 	if count == nil || count.table != t {
 		count = &shortCount{table: t}
 		for h := range ring.Slot(ring.Slots) {
-			if t.Short(h) {
+			if t.LacksCopies(h) {
 				count.slots++
 			}
 		}

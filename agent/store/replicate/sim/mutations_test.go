@@ -147,7 +147,7 @@ var mutations = []mutation{
 	{"an owner without a lease asks no replica (S1)", "TestSim_blips", "", []edit{{"store/replicate/admit/replicas.go",
 		"if !r.view.MayServe() && !o.Confirmed {", "if false {"}}},
 	{"a member serves alone as soon as its lease is over (S2)", "TestSim_blips", "", []edit{{"store/replicate/standing/standing.go",
-		"	return waited > Patience\n", "	return true\n"}}},
+		"	return waited > PatienceIn(t)\n", "	return true\n"}}},
 	{"an owner asks no returning member for its records (S7)", "(serve", "", []edit{{"store/replicate/fetch/expect.go",
 		"len(f.expected) > 0 || ", ""}}},
 	{"a later write wins over a deletion that it has not seen (S3)", "TestSim_partitions", "", []edit{{"store/session/merge.go",

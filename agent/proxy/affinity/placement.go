@@ -11,23 +11,29 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 )
 
-// Placement is what the proxy's cookie says after the instance's tag: ".KEY.FROM.s", where each part
-// may be empty. With it all agents treat a client alike, whatever they have learned about keys.
+// Placement is what the proxy's cookie says after the instance's tag: ".KEY.FROM.s.ENTERED", where each part
+// may be empty and the last one missing. With it all agents treat a client alike, whatever they have learned about keys.
 type Placement struct {
 	service uint16 // the hash of the service that keeps the client's session in a Redis key; 0: none
 	slot    uint16 // of that key
 	from    string // the tag of the instance that issued the key's id; empty once the client had to move on
 	socket  bool   // the client uses Socket.IO, whose connection is state of one process
+	entered int64  // when the client last moved into the zone of its request, in Unix time; 0: never
 }
 
 // readPlacement returns the placement in a cookie's value. It ignores parts that it cannot read.
 func readPlacement(cookie []byte) (p Placement) {
-	var parts [5][]byte
+	var parts [6][]byte
 	for i := range parts {
 		parts[i], cookie, _ = bytes.Cut(cookie, []byte{'.'})
 	}
 	key, from, socket := parts[2], parts[3], parts[4]
 	p.socket = string(socket) == "s"
+	if len(parts[5]) > 0 {
+		if n, err := strconv.ParseUint(string(parts[5]), 16, 40); err == nil {
+			p.entered = int64(n)
+		}
+	}
 	if len(key) != 8 {
 		return p
 	}
@@ -46,17 +52,20 @@ func isNotInTag(r rune) bool {
 
 // String returns the text that follows the tag.
 func (p Placement) String() string {
-	var key, socket string
+	var key, socket, entered string
 	if p.service != 0 {
 		key = fmt.Sprintf("%04x%04x", p.service, p.slot)
 	}
 	if p.socket {
 		socket = "s"
 	}
-	if key+socket == "" {
+	if p.entered != 0 {
+		entered = "." + strconv.FormatInt(p.entered, 16)
+	}
+	if key+socket+entered == "" {
 		return ""
 	}
-	return "." + key + "." + p.from + "." + socket
+	return "." + key + "." + p.from + "." + socket + entered
 }
 
 // serviceHash is never 0.
@@ -104,11 +113,14 @@ func (c *Chooser) Place(at *balance.Instance, r *http1.Response, session string,
 		p.from = ""
 	}
 	p.socket = p.socket || isSocketIO(c.Client.request)
+	if c.Reason == reasonZone && !keepTag {
+		p.entered = c.Now.Unix()
+	}
 	to := at
 	if c.mayMove(p) {
 		if slot, ok := c.Keys.findNew(c.Route.Service, c.Client.request, r); ok {
 			if i := c.atOwner(slot, at, session); i != nil {
-				to, p = i, Placement{service: serviceHash(c.Route.Service), slot: slot, from: at.Tag}
+				to, p = i, Placement{service: serviceHash(c.Route.Service), slot: slot, from: at.Tag, entered: p.entered}
 			}
 		}
 	}

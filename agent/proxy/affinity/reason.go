@@ -12,6 +12,7 @@ const (
 	reasonSuccessor  Reason = "successor"   // it is at a successor of that owner
 	reasonSession    Reason = "session"     // it was computed from the session id
 	reasonMoved      Reason = "moved"       // an operator evens out the clients, and its own had too many
+	reasonZone       Reason = "zone"        // it is in this agent's zone, and the client's own is not
 	reasonQueue      Reason = "queue"       // it was the first to have room for a waiting request
 	reasonBackup     Reason = "backup"      // there is no other
 	reasonHome       Reason = "here"        // it is at the member whose own address the client used

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -144,6 +145,7 @@ func TestPreferZone_knownUsers(t *testing.T) {
 		r := &route.Route{Prefer: route.PreferZone, Sticky: route.Sticky{Follow: route.FollowOwner, Strict: tc.strict}}
 		client := &Client{Resolver: &Resolver{sessions: ownedSessions{at: tc.session}}}
 		client.State, client.Tag, client.hash, client.issued = ValidID, tc.own, 1, now.Add(-time.Hour)
+		client.request, client.Placement.entered = &http1.Request{}, now.Unix() // so it does not move for the zone alone
 		if got := outcome(&Chooser{Picker: balance.Picker{Now: now}, Candidates: inZones(r, tc.layout, now), Client: client}); got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
@@ -156,5 +158,68 @@ func TestPreferZone_choosingDoesNotAllocate(t *testing.T) {
 		if n := testing.AllocsPerRun(100, func() { c.Reset(); c.Next() }); n > 0 {
 			t.Errorf("%s: %v allocations", layout, n)
 		}
+	}
+}
+
+// boundTo returns the chooser of an agent in zone a for a browser whose session has long been at member c1.
+func boundTo(own, layout string, now time.Time) *Chooser {
+	r := &route.Route{Prefer: route.PreferZone, Sticky: route.Sticky{Follow: route.FollowOwner}}
+	client := &Client{Resolver: &Resolver{sessions: ownedSessions{at: []member.ID{"c1"}}}, request: &http1.Request{}}
+	client.State, client.Tag, client.hash, client.issued = ValidID, own, 1, now.Add(-time.Hour)
+	return &Chooser{Picker: balance.Picker{Now: now}, Candidates: inZones(r, layout, now), Client: client}
+}
+
+func TestPreferZone_browsersEnterTheZone(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	for layout, want := range map[string]string{
+		"a1 b1 c1": "a1", "a1:full a2 b1": "a2", "a1:full b1 c1": "b1", "a1:avoided b1": "b1",
+		"a1:draining b1": "b1", "a1:critical b1": "b1", "a1:backup b1": "b1",
+	} {
+		if got := outcome(boundTo("b1", layout, now)); got != want {
+			t.Errorf("%s: got %q, want %q", layout, got, want)
+		}
+	}
+	for name, change := range map[string]func(*Chooser){
+		"no prefer":         func(c *Chooser) { c.Route.Prefer = "" },
+		"follow = instance": func(c *Chooser) { c.Route.Sticky.Follow = route.FollowInstance },
+		"strict":            func(c *Chooser) { c.Route.Sticky.Strict = true },
+		"Socket.IO":         func(c *Chooser) { c.Client.Placement.socket = true },
+		"authenticated":     func(c *Chooser) { c.Pinned = c.ByTag["b1"] },
+	} {
+		c := boundTo("b1", "a1 b1", now)
+		change(c)
+		if got := outcome(c); got != "b1" {
+			t.Errorf("%s: moved to %s", name, got)
+		}
+	}
+}
+
+func TestPreferZone_cookieDelaysTheNextMove(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	c := boundTo("b1", "a1 b1", now)
+	tag, p := c.Place(c.Next(), &http1.Response{}, "id", false)
+	for after, want := range map[time.Duration]string{-time.Second: "b1", zonePause - time.Second: "b1", zonePause: "a1"} {
+		next := boundTo("b1", "a1 b1", now.Add(after)) // as the agent of yet another zone sees it
+		next.Client.Placement = readPlacement([]byte("id." + tag + p.String()))
+		if got := outcome(next); got != want {
+			t.Errorf("after %s: got %s, want %s", after, got, want)
+		}
+	}
+}
+
+func TestPreferZone_ownerElsewhereDoesNotPreventEvening(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	c := boundTo("a1", "a1 a2 c1", now)
+	g := &balance.Service{}
+	c.Candidates = balance.NewCandidates(c.Route, g, &balance.Rotation{}, slices.Concat(c.Active, c.Overflow))
+	g.Redistribute(&balance.Redistribution{
+		Until: now.Add(time.Second), From: map[*balance.Backend]balance.Surplus{c.ByTag["a1"].Backend: {Before: 2}},
+		To: []balance.Room{{Backend: c.ByTag["a2"].Backend, Clients: 1}},
+	})
+	if got := outcome(c); got != "a2" {
+		t.Errorf("got %s", got)
 	}
 }

@@ -283,6 +283,35 @@ type InstanceBalance struct {
 	Since       time.Time `json:"Since,omitzero"` // when it became available
 	Slots       int       `json:"Slots"`          // that its member serves: sessions, and clients that follow them
 	TopClient   float64   `json:"TopClient"`      // share of one client in the last 256 requests from each member
+
+	// Zone is set if a route of the service prefers its zone. Share then is the share within that zone.
+	Zone string `json:"Zone,omitempty"`
+	// CrossZone is how many of Clients arrived only in other zones. They do not count for Share.
+	CrossZone int `json:"CrossZone,omitempty"`
+}
+
+// Surplus returns how many clients an instance has above its share, or below it if negative.
+func (b *ServiceBalance) Surplus(of InstanceBalance) int {
+	clients, shares := 0, 0.0
+	for _, i := range b.Instances {
+		if i.Zone == of.Zone {
+			clients, shares = clients+i.Clients-i.CrossZone, shares+i.Share
+		}
+	}
+	if shares == 0 && b.HasZones() { // no instance of the zone could take them
+		return 0
+	}
+	return of.Clients - of.CrossZone - int(of.Share*float64(clients)+0.5)
+}
+
+// HasZones reports whether instances are compared only within their zones.
+func (b *ServiceBalance) HasZones() bool {
+	for _, i := range b.Instances {
+		if i.Zone != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // RingInfo describes the ring.

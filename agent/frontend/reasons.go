@@ -18,6 +18,54 @@ const heavyClient = 0.25
 // explain sets Even, Rebalance and Reasons. Each reason is a comparison of figures that the
 // balance or the catalog shows. slots is an equal share of a member.
 func explain(b *api.ServiceBalance, instances []catalog.Instance, slots int) {
+	if !b.HasZones() {
+		compare(b, instances, slots)
+		return
+	}
+	b.Even = true
+	crossing, done := 0, map[string]bool{}
+	for _, i := range b.Instances {
+		crossing += i.CrossZone
+		if !done[i.Zone] {
+			done[i.Zone] = true
+			explainZone(b, i.Zone, instances, slots)
+		}
+	}
+	if crossing > 0 {
+		b.Reasons = append(b.Reasons, fmt.Sprintf("%d of %d clients have used an instance outside the zone in which they arrive. `-fix` does not move them: "+
+			"browsers move by themselves when their zone has room, unless the route or their connection keeps them at their instance.", crossing, b.Clients))
+	}
+}
+
+// explainZone compares the instances of one zone, by the clients that arrive in that zone.
+func explainZone(b *api.ServiceBalance, zone string, all []catalog.Instance, slots int) {
+	var part api.ServiceBalance
+	var instances []catalog.Instance
+	open := slices.ContainsFunc(b.Instances, func(i api.InstanceBalance) bool { return i.Zone == zone && i.Share > 0 })
+	for n, i := range b.Instances {
+		if i.Zone != zone {
+			continue
+		}
+		i.ID, i.Clients = nameOf(b.Instances, n), i.Clients-i.CrossZone
+		if !open { // no instance of the zone could take them
+			i.Clients, i.Requests = 0, 0
+		}
+		part.Clients, part.Requests = part.Clients+i.Clients, part.Requests+i.Requests
+		part.Instances, instances = append(part.Instances, i), append(instances, all[n])
+	}
+	compare(&part, instances, slots)
+	b.Even, b.Rebalance = b.Even && part.Even, b.Rebalance || part.Rebalance
+	where := "In zone " + zone
+	if zone == "" {
+		where = "Without a zone"
+	}
+	for _, reason := range part.Reasons {
+		b.Reasons = append(b.Reasons, where+": "+reason)
+	}
+}
+
+// compare is explain for instances that share their clients.
+func compare(b *api.ServiceBalance, instances []catalog.Instance, slots int) {
 	b.Even = true
 	add := func(format string, args ...any) { b.Reasons = append(b.Reasons, fmt.Sprintf(format, args...)) }
 	first := time.Time{} // when the first instance became available

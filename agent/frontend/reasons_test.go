@@ -58,3 +58,32 @@ func TestExplain_reasonsFollowFromTheFigures(t *testing.T) {
 		}
 	}
 }
+
+func TestExplain_comparesWithinZones(t *testing.T) {
+	t.Parallel()
+	in := func(id string, share float64, clients, crossing int) api.InstanceBalance {
+		return api.InstanceBalance{ID: id, Zone: id[:1], Share: share, Clients: clients, CrossZone: crossing, Slots: 341}
+	}
+	for name, tc := range map[string]struct {
+		instances []api.InstanceBalance
+		moves     int
+		reason    string
+	}{
+		"all in one zone":   {[]api.InstanceBalance{in("a1", 1, 36, 0), in("b1", 1, 0, 0), in("c1", 1, 0, 0)}, 0, ""},
+		"crossing":          {[]api.InstanceBalance{in("a1", 1, 0, 0), in("b1", 0.5, 20, 12), in("b2", 0.5, 8, 0)}, 0, "12 of 28 clients have used an instance outside"},
+		"uneven in a zone":  {[]api.InstanceBalance{in("a1", 0.5, 36, 0), in("a2", 0.5, 0, 0), in("b1", 1, 90, 0)}, 18, "In zone a: a1 has 36 of 36 clients, 50%"},
+		"nowhere to put it": {[]api.InstanceBalance{in("a1", 0, 36, 0), in("b1", 1, 0, 0)}, 0, "In zone a: a1 gets no new clients"},
+	} {
+		b, moves := api.ServiceBalance{Instances: tc.instances}, 0
+		var instances []catalog.Instance
+		for _, i := range b.Instances {
+			b.Clients, moves = b.Clients+i.Clients, moves+max(b.Surplus(i), 0)
+			instances = append(instances, catalog.Instance{ID: i.ID, Weight: 100, Health: catalog.Passing, Draining: i.Share == 0})
+		}
+		explain(&b, instances, 341)
+		got := strings.Join(b.Reasons, " ")
+		if moves != tc.moves || b.Even != (moves == 0) || !strings.Contains(got, tc.reason) || (got == "") != (tc.reason == "") {
+			t.Errorf("%s: %d moves, even %v, reasons %q", name, moves, b.Even, got)
+		}
+	}
+}

@@ -81,13 +81,21 @@ func (c *Balance) run(ctx context.Context, client *api.Client, names []string) e
 
 func show(w io.Writer, b *api.ServiceBalance) error {
 	fmt.Fprintf(w, "%s: clients %d, requests %d since %s\n\n", term.Clean(b.Name), b.Clients, b.Requests, b.Since.Format(time.TimeOnly))
-	t := term.NewTable("ID", "Member", "Share", "Clients", "Requests", "InFlight", "NewSessions", "TopClient", "Slots", "Since")
+	columns, zones := []string{"ID", "Member", "Share", "Clients", "Requests", "InFlight", "NewSessions", "TopClient", "Slots", "Since"}, b.HasZones()
+	if zones {
+		columns = append(columns, "Zone", "CrossZone")
+	}
+	t := term.NewTable(columns...)
 	for _, i := range b.Instances {
 		since := ""
 		if !i.Since.IsZero() {
 			since = i.Since.Format(time.RFC3339)
 		}
-		t.Row(i.ID, i.Member, percent(i.Share), i.Clients, i.Requests, i.InFlight, i.NewSessions, percent(i.TopClient), i.Slots, since)
+		row := []any{i.ID, i.Member, percent(i.Share), i.Clients, i.Requests, i.InFlight, i.NewSessions, percent(i.TopClient), i.Slots, since}
+		if zones {
+			row = append(row, i.Zone, i.CrossZone)
+		}
+		t.Row(row...)
 	}
 	if err := t.Write(w); err != nil {
 		return err
@@ -104,6 +112,8 @@ func show(w io.Writer, b *api.ServiceBalance) error {
 		fmt.Fprintln(w, "No client is counted, because no request had the proxy's cookie: browsers send it from their second request on.")
 	case b.Clients == 0:
 		fmt.Fprintln(w, "No client has sent a request lately. Clients move only with a request: run the command again when there are some.")
+	case b.Even && b.HasZones():
+		fmt.Fprintln(w, "Within each zone, the clients that arrive there are evenly spread.")
 	case b.Even:
 		fmt.Fprintln(w, "The clients are evenly spread.")
 	}
@@ -148,7 +158,7 @@ func (c *Balance) evenOut(ctx context.Context, client *api.Client, b *api.Servic
 // surplus returns how many clients instances have above their shares.
 func surplus(b *api.ServiceBalance) (n int) {
 	for _, i := range b.Instances {
-		n += max(i.Clients-int(i.Share*float64(b.Clients)+0.5), 0)
+		n += max(b.Surplus(i), 0)
 	}
 	return n
 }

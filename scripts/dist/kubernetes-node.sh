@@ -116,13 +116,19 @@ start kubelet --kubeconfig=kubeconfig --config=kubelet.yaml --node-ip=10.0.0.1 -
 start kube-proxy --kubeconfig=kubeconfig --proxy-mode=iptables --cluster-cidr=10.244.0.0/22 --conntrack-max-per-core=0 --oom-score-adj=0
 start coredns -conf Corefile
 
-# There is no provisioner, so claims bind to these directories. A released one is not used again.
+# There is no provisioner, so claims bind to these directories. A released one is not used again. The scheduler binds
+# them, since it can miss a claim that is bound while it looks at the pod, and then waits five minutes.
+kubectl create -f - >/dev/null <<END
+---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
+ metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}
+END
 for i in $(seq 30); do
 	mkdir -p "volumes/v$i"
 	cat <<END
 ---
 {apiVersion: v1, kind: PersistentVolume, metadata: {name: v$i}, spec: {capacity: {storage: 8Gi}, accessModes: [ReadWriteOnce],
- local: {path: "$PWD/volumes/v$i"},
+ storageClassName: local, local: {path: "$PWD/volumes/v$i"},
  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [node]}]}]}}}}
 END
 done | kubectl create -f - >/dev/null

@@ -116,6 +116,7 @@ metadata:
   {{- include "rondel.metadata" . | nindent 2 }}
   annotations:
     helm.sh/hook: {{ $job.hook }}
+    helm.sh/hook-weight: {{ $job.weight | default 0 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
@@ -131,7 +132,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: {{ $job.name }}
-          image: {{ include "rondel.image" . | quote }}
+          image: {{ $job.image | default (include "rondel.image" .) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [sh, -c, {{ .Files.Get (print "hooks/" $job.name ".sh") | toJson }}, {{ $job.service }}.{{ include "rondel.domain" . }}]
           resources:

@@ -12,12 +12,15 @@ again with all pods at once. The volumes stay.
 {{- $anyReady := false }}
 {{- $anyDown := false }}
 {{- $failing := 0 }}
+{{- $runningImage := "" }}
 {{- range $ordinal := until $size }}
 {{- with lookup "v1" "Pod" $.Release.Namespace (print $name "-" $ordinal) }}
 {{- $agent := dict }}
 {{- range .status.containerStatuses }}{{ if eq .name "rondel" }}{{ $agent = . }}{{ end }}{{ end }}
 {{- if $agent.ready }}{{ $anyReady = true }}{{ end }}
-{{- if not ($agent.state).running }}
+{{- if ($agent.state).running }}
+{{- range dig "spec" "containers" list . }}{{ if eq .name "rondel" }}{{ $runningImage = .image }}{{ end }}{{ end }}
+{{- else }}
 {{- $anyDown = true }}
 {{- /* A pod that waits for a node or its first start may come from a scale-up. The last pod gets the new values in any case. */}}
 {{- $isNew := or (not $agent) (has (dig "state" "waiting" "reason" "" $agent) (list "ContainerCreating" "PodInitializing")) }}
@@ -54,6 +57,14 @@ spec:
         - name: rondel
           image: {{ include "rondel.image" . | quote }}
           securityContext: {{- include "rondel.securityContext" . | nindent 12 }}
+{{- /*
+A running agent takes a while to stop. The new StatefulSet would fail to create a pod of that name, and try again only minutes later.
+This job has that agent's image, since it must not fail while there is no StatefulSet.
+*/}}
+{{- if $runningImage }}
+---
+{{ include "rondel.job" (dict "root" . "name" "stopped" "hook" "pre-upgrade" "weight" 2 "image" $runningImage "service" (print $name "-members")) }}
+{{- end }}
 {{- end }}
 {{- if ne (include "rondel.replicas" .) "0" }}
 ---

@@ -121,3 +121,12 @@ func TestReplicaRead_survivesLostRepeatedAndLateLeases(t *testing.T) {
 		l.wantShows(3, "new")
 	}
 }
+
+func TestReplicaRead_aNewTableHasAllSlotsListedAgain(t *testing.T) {
+	withLeases(t, func(_ *testing.T, l *leased) {
+		l.read(2, 500*time.Millisecond)
+		l.change(l.slot, func(s *ring.SlotState) { s.InSync = l.holders(1, 2) })
+		l.read(2, 500*time.Millisecond)
+		l.wantShows(2, "old")
+	})
+}

@@ -85,30 +85,28 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 	}
 }
 
-// The others run for so long without the agent that has stopped last that they forget their own deletions.
-func TestAsync_logoutsOfAnAgentThatReturnsHoursLater(t *testing.T) {
+// The only holder has had a leader, so its deletions are not hinted. It returns so late that it has to discard its records.
+func TestAsync_logoutsOfAnAgentThatReturnsAnHourLater(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withWitness("m3"))
 		for _, name := range []string{"login", "logout", "laterLogout", "again"} {
 			eachKey(t, c, "m1", "SET "+name+"%d ann", "OK")
 		}
 		eachKey(t, c, "m1", "DEL again%d", "1")
 		c.Stop("m1")
 		time.Sleep(10 * time.Second)
-		c.Stop("m2")
-		time.Sleep(10 * time.Second)
-		eachKey(t, c, "m3", "DEL logout%d", "1")
-		c.Stop("m3")
+		eachKey(t, c, "m2", "DEL logout%d", "1")
+		crashAll(c)
 		c.Restart("m1", true)
-		c.Restart("m2", true)
-		time.Sleep(61 * time.Second)
+		c.Restart("m3", true)
+		time.Sleep(90 * time.Second)
 		eachKey(t, c, "m1", "DEL laterLogout%d", "1")
 		eachKey(t, c, "m1", "SET again%d bob", "OK")
 		time.Sleep(70 * time.Minute)
-		c.Restart("m3", true)
+		c.Restart("m2", true)
 		wantLoginsOnly(t, c)
-		eachKey(t, c, "m3", "EXISTS laterLogout%d", "0")
-		eachKey(t, c, "m3", "GET again%d", "bob")
+		eachKey(t, c, "m2", "EXISTS laterLogout%d", "0")
+		eachKey(t, c, "m2", "GET again%d", "bob")
 	})
 }
 

@@ -240,7 +240,7 @@ bench-virtual-ip: bench-linux setup ## compare the failover of virtual_ip and ke
 	$(BENCH_COMMAND) CI=true ROUNDS=$(ROUNDS) REPORT='$(abspath $(REPORT))' $(GO) test ./agent/e2e/virtualip -v -run '^$$' -bench Gap -benchtime 1x -timeout 1h
 
 .PHONY: bench-scale
-bench-scale: bench-build ## grow a cluster to SIZES (25,50,100) agents, kill a tenth and starve all; REPORT, KEEP
+bench-scale: bench-build ## grow a cluster to SIZES (50,75,100) agents, kill a tenth and starve all; REPORT, KEEP
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/scale $(BENCH_FLAGS) $(SIZES:%=-sizes=%) -keep='$(KEEP)'
 
 bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; AGAINST, REPORT

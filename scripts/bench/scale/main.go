@@ -16,7 +16,7 @@ import (
 )
 
 func main() {
-	list := flag.String("sizes", "25,50,100", "the numbers of agents, ascending")
+	list := flag.String("sizes", "50,75,100", "the numbers of agents, ascending")
 	keep := flag.String("keep", "", "keep the agents' logs in this directory")
 	harness.Main("bench-scale", func(ctx context.Context, o harness.Options) error { return run(ctx, o, *list, *keep) })
 }

@@ -27,7 +27,7 @@ func deliver(queue <-chan packet, to *os.File) {
 		panic(fmt.Errorf("create the timer of a link: %w", err))
 	}
 	timer := os.NewFile(uintptr(fd), "timer")
-	defer timer.Close()
+	defer func() { _ = timer.Close() }() // it holds no data
 	var expirations [8]byte
 	for p := range queue {
 		if wait := time.Until(p.due); wait > 0 {

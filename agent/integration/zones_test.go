@@ -37,9 +37,9 @@ func TestZones_routesPreferThemAndTheDoctorChecksThem(t *testing.T) {
 	uses(m2, "shop1", "shop2")
 	uses(m3, "shop3")
 
-	// A browser keeps its instance at an agent in another zone.
+	// A browser that arrives in another zone moves to an instance there.
 	cookie, _ := s.client(t, m3)
-	if r, _ := s.ask(t, m1, "/", cookie); r.shop != "shop3" {
+	if r, _ := s.ask(t, m1, "/", cookie); r.shop != "shop1" && r.shop != "shop2" {
 		t.Errorf("in another zone, the browser got %q", r.shop)
 	}
 

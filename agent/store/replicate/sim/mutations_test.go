@@ -294,7 +294,7 @@ func TestMutations(t *testing.T) {
 				t.Logf("seed %s: %s", found[1], rule[1])
 				return
 			}
-			out, err = exec.CommandContext(t.Context(), "go", "test", "-overlay", list, "..", "../../../ring/leader", "../../../ring").CombinedOutput()
+			out, err = exec.CommandContext(t.Context(), "go", "test", "-failfast", "-overlay", list, "..", "../../../ring/leader", "../../../ring").CombinedOutput()
 			switch found := failedTest.FindSubmatch(out); {
 			case err != nil && found != nil:
 				t.Logf("not noticed within %d seeds, but by %s", *mutate, found[1])

@@ -150,6 +150,12 @@ type pages struct {
 	from       int64 // pages count from then
 	count, bad int   // a bad one fails, or takes over 2 s
 	missing    int
+	badAt      []int64 // when each bad page began, also before from
+}
+
+// badLaterThan returns the number of bad pages that began more than d after the first.
+func (p *pages) badLaterThan(d int64) int {
+	return len(slices.DeleteFunc(slices.Clone(p.badAt), func(at int64) bool { return at <= p.badAt[0]+d }))
 }
 
 var writeLogin = "SET K " + strings.Repeat("x", 1<<10) + " EX 1800"
@@ -189,6 +195,9 @@ func (p *pages) load(until int64) {
 		}
 	})
 	w.at(2*sc, -1, func() {
+		if !done {
+			p.badAt = append(p.badAt, began)
+		}
 		if began < p.from {
 			return
 		}

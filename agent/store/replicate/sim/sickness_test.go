@@ -20,7 +20,8 @@ func (w *world) recover() {
 
 // V20: from 8 s after one member has fallen sick, at most 3 % of the pages at the others are bad. No login is ever missing.
 // Chance decides when packets are lost, and when a slow link's queue fills. So for those the limit holds for all runs
-// together, and five times it for each.
+// together. A single run with loss may have five times as many. In one with a slow link, which can carry the load for
+// many seconds, the 8 s begin with the first bad page.
 func TestSim_oneSickMember(t *testing.T) {
 	var all pages
 	defer func() {
@@ -32,10 +33,11 @@ func TestSim_oneSickMember(t *testing.T) {
 }
 
 // In the first three seeds only large messages of a member are lost. In the fourth, healthy disks are slow now and then.
-// In the last, a leader loses packets, and hears the others too seldom to blame itself for its own waits.
+// In the fifth, a leader loses packets, and hears the others too seldom to blame itself for its own waits. In the last,
+// the queues of a leader's slow links fill only after 8 s, and one after the other.
 func TestSim_sicknessThatIsHardToSee(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{9200177, 9200184, 108600657, 9200208, 107000077} {
+	for _, n := range []uint64{9200177, 9200184, 108600657, 9200208, 107000077, 112000143} {
 		if w := sickenOne(n, &pages{}); len(w.check.broken) > 0 {
 			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
 		}
@@ -55,11 +57,14 @@ func sickenOne(seed uint64, all *pages) *world {
 	p.at, p.from = slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h == sick }), w.now+8*sc
 	p.load(w.now + sickTime)
 	w.run(w.now + sickTime + 2*sc)
-	percent := 3
-	if s.loss > 0 || s.rate > 0 {
+	bad, percent := p.bad, 3
+	switch {
+	case s.loss > 0:
 		percent *= 5
+	case s.rate > 0:
+		bad = p.badLaterThan(8 * sc)
 	}
-	if all.bad, all.count = all.bad+p.bad, all.count+p.count; p.bad*100 > percent*p.count || p.missing > 0 {
+	if all.bad, all.count = all.bad+p.bad, all.count+p.count; bad*100 > percent*p.count || p.missing > 0 {
 		w.check.fail("V20: %s, out %v, in %v, at the leader %v: %v", s.name, out, in, seed%2 != 0, p)
 	}
 	w.recover()

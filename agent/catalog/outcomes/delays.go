@@ -12,6 +12,7 @@ const MaxDelays = maxInstances
 // the same type, and judges by it.
 type Delays struct {
 	Waiting  uint64
+	Requests uint64
 	Clients  uint64
 	Answered uint64
 	Excused  uint64
@@ -30,7 +31,7 @@ func (d Delays) lookBad() bool { return d.IsStuck || d.Waiting > 0 && d.Waiting 
 func AreDelaysUrgent(published, next []DelayRow) bool {
 	return !slices.EqualFunc(published, next, func(a, b DelayRow) bool {
 		return a.Subject == b.Subject && a.IsStuck == b.IsStuck && a.Excused == b.Excused &&
-			areClose(a.Waiting, b.Waiting) && areClose(a.Answered+1, b.Answered+1)
+			areClose(a.Waiting, b.Waiting) && areClose(a.Requests, b.Requests) && areClose(a.Answered+1, b.Answered+1)
 	})
 }
 

@@ -15,6 +15,9 @@ import (
 const (
 	// waitingPerAnswer is how many clients have to wait for each request that was answered in the last answerSeconds.
 	waitingPerAnswer, answerSeconds = 3, 3
+	// manyRequests are more than a few slow reports, if the instance answers its probe and was not stuck lately.
+	// Each client adds at most requestsPerClient.
+	manyRequests, requestsPerClient = 6, 2
 	// stuckSeconds is how long that has to last. Meanwhile the other proxies can say what speaks for the instance.
 	stuckSeconds = 5
 	// returnPause is how long evidence is ignored after a return, since other proxies may still report the old one.
@@ -28,14 +31,18 @@ const (
 // Delays is what one proxy, or several, know of the requests that an instance leaves waiting.
 type Delays struct {
 	Waiting  uint64 // clients
-	Clients  uint64 // has a bit for each, so that a client at many proxies does not pass for several
+	Requests uint64 // of those
+	Clients  uint64 // has a bit for each client, so that a client at many proxies does not pass for several
 	Answered uint64 // requests, lately and within LongWait
 	Excused  uint64 // has a bit for each of its pages that is slow everywhere
 	IsStuck  bool   // is the proxy's verdict
 }
 
 func (d Delays) plus(o Delays) Delays {
-	return Delays{Waiting: d.Waiting + o.Waiting, Clients: d.Clients | o.Clients, Answered: d.Answered + o.Answered, Excused: d.Excused | o.Excused}
+	return Delays{
+		Waiting: d.Waiting + o.Waiting, Requests: d.Requests + o.Requests, Clients: d.Clients | o.Clients,
+		Answered: d.Answered + o.Answered, Excused: d.Excused | o.Excused,
+	}
 }
 
 func bitOf(n uint64) uint64 { return 1 << (n % 64) }
@@ -140,9 +147,9 @@ func (i *Instance) isSilentButIn() bool {
 func (i *Instance) weigh(waiting []*Wait, awaited pages, now time.Time) Delays {
 	d, isSilent := Delays{Answered: i.countAnswers()}, i.review.isSilent.Load()
 	if isSilent {
-		d.Waiting, d.Clients = severalClients, 1<<severalClients-1
+		d.Waiting, d.Requests, d.Clients = severalClients, manyRequests, 1<<severalClients-1
 	}
-	counted, clientsOf := map[uint64]bool{}, map[*page]int{}
+	counted, clientsOf := map[uint64]int{}, map[*page]int{}
 	for _, w := range waiting {
 		p, isPromptElsewhere := awaited[w.Page], false
 		if p != nil && w.isLong(now) {
@@ -151,11 +158,14 @@ func (i *Instance) weigh(waiting []*Wait, awaited pages, now time.Time) Delays {
 			}
 			isPromptElsewhere = clientsOf[p] < p.promptResponses(now)
 		}
-		if !counted[w.Client] && (isPromptElsewhere || isSilent) {
-			counted[w.Client] = true
+		if !isPromptElsewhere && !isSilent || counted[w.Client] == requestsPerClient {
+			continue
+		}
+		if counted[w.Client]++; counted[w.Client] == 1 {
 			clientsOf[p]++
 			d.Waiting, d.Clients = d.Waiting+1, d.Clients|bitOf(w.Client)
 		}
+		d.Requests++
 	}
 	return d
 }
@@ -196,6 +206,8 @@ func (i *Instance) judge(d Delays, o *route.Outlier, by Reviewer, now time.Time)
 	case r.isOut, now.Sub(r.returned) <= returnPause:
 	case !d.areTooMany() || !i.IsUsable():
 		r.seconds = 0
+	case d.Requests < manyRequests && now.Sub(r.returned) > o.MaxEject:
+		r.seconds = min(r.seconds+1, stuckSeconds-1)
 	default:
 		if r.seconds++; r.seconds < stuckSeconds {
 			return

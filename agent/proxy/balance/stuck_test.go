@@ -371,26 +371,29 @@ func TestStuck_laterEjectionsTakeNoLongerThanTheSecond(t *testing.T) {
 	}
 }
 
-// This is a known limit. Slow requests for a page that is quick for others leave the same evidence as a slow instance
-// with as many users, so a rule that spares the one also spares the other.
-func TestStuck_mixedPageLooksLikeASlowInstance(t *testing.T) {
+// Slow requests for a page that is quick for others look like a slow instance with as many users, until those go on.
+func TestStuck_fewSlowRequestsForAQuickPage(t *testing.T) {
 	t.Parallel()
-	evidence := func(atInstance, ofRequests time.Duration) (all []Delays) {
-		m := newModel(t, 1, 1)
-		m.takes = sickAt(step+atInstance, article)
-		m.add(4, visitor{page: article, pause: time.Second, patience: never, extra: ofRequests})
-		m.add(10, visitor{instance: 1, page: article, pause: time.Second, patience: never})
-		if !m.run(15*time.Second, func() bool {
-			all = append(all, m.proxies[0].service.members[0].Delays())
-			return m.isOut()
-		}) {
-			t.Errorf("no ejection if the instance adds %v and the requests add %v", atInstance, ofRequests)
+	neighbour := visitor{instance: 1, page: article, pause: 100 * time.Millisecond, patience: never}
+	eachModel(t, func(m *model) {
+		m.add(10, neighbour)
+		for range manyRequests - 1 {
+			m.load(visitor{client: m.rng.Uint64(), page: article, pause: never, patience: never, extra: time.Minute})
 		}
-		return all
-	}
-	if sick, mixed := evidence(20*time.Second, 0), evidence(0, 20*time.Second); !slices.Equal(sick, mixed) {
-		t.Errorf("the evidence differs:\n%v\n%v", sick, mixed)
-	}
+		if m.run(2*time.Minute, m.isAnyOut) {
+			t.Errorf("reports eject an instance after %v", m.now.Sub(m.began))
+		}
+	})
+	eachModel(t, func(m *model) {
+		m.takes = sickAt(20*time.Second, article)
+		m.add(10, neighbour)
+		for client := range uint64(4) {
+			m.load(visitor{client: client + 1, page: article, pause: time.Second, patience: 5 * time.Second})
+		}
+		if !m.run(15*time.Second, m.isOut) {
+			t.Error("an instance keeps four users who reload")
+		}
+	})
 }
 
 func TestStuck_probesAreRare(t *testing.T) {

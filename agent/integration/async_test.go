@@ -56,9 +56,10 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 		t.Run(string(durability), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability(durability))
-				for _, name := range []string{"kept", "changed", "deletedEarly", "deletedLate"} {
+				for _, name := range []string{"kept", "read", "changed", "deletedEarly", "deletedLate"} {
 					eachKey(t, c, "m1", "SET "+name+"%d old", "OK")
 				}
+				eachKey(t, c, "m1", "MSET {%d}a old {%[1]d}b old", "OK")
 				c.Stop("m1")
 				time.Sleep(10 * time.Second)
 				c.Stop("m2")
@@ -68,7 +69,9 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 				c.Restart("m1", true)
 				c.Restart("m2", true)
 				time.Sleep(61 * time.Second)
-				eachKey(t, c, "m1", "EXISTS kept%d", meanwhile)
+				eachKey(t, c, "m1", "EXISTS read%d", meanwhile)
+				both := strings.Replace(meanwhile, "1", "2", 1)
+				eachKey(t, c, "m2", "EXISTS {%d}a {%[1]d}b", both)
 				eachKey(t, c, "m1", "SET changed%d new", "OK")
 				eachKey(t, c, "m2", "DEL deletedLate%d", meanwhile)
 				time.Sleep(3 * time.Minute)
@@ -78,6 +81,8 @@ func TestReboot_lateAgentUndoesNothing(t *testing.T) {
 				c.Restart("m3", true)
 				c.WaitHealthy(time.Minute)
 				eachKey(t, c, "m3", "GET kept%d", "old")
+				eachKey(t, c, "m3", "EXISTS read%d", meanwhile) // in memory, its user may have logged out unseen
+				eachKey(t, c, "m3", "EXISTS {%d}a {%[1]d}b", both)
 				eachKey(t, c, "m3", "GET changed%d", "new")
 				eachKey(t, c, "m3", "EXISTS deletedEarly%d deletedLate%[1]d", "0")
 			})

@@ -129,6 +129,17 @@ func End(rec *Record, expired bool, env Env) *Change {
 	return &Change{Next: next.afterFlush(env.Sides.Flushed), Full: true}
 }
 
+// DeleteMissing returns the change that deletes a key which only absent members may have. past is an outdated record
+// of it, or nil.
+func DeleteMissing(id ID, past *Record, env Env) *Change {
+	next := &Record{}
+	next.create(past, &Request{Kind: Run, ID: id}, env)
+	next.Gen, next.Ver, next.Dead = env.Gen, next.Ver+1, true
+	next.mark(nil, &env)
+	next.markDeleted(&env)
+	return &Change{Next: next, Full: true}
+}
+
 func appendMarks(b []byte, m Marks) []byte {
 	b = append(b, byte(m.Origin), codec.Flags(m.Renewed, m.Apart))
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, m.Deleted), m.Timed)

@@ -85,4 +85,6 @@ type Judge interface {
 	IsPrepared(h ring.Slot, id session.ID, at int64) bool
 	// HasLateHolders reports whether the keys that others hold of a slot must not replace those that are written now.
 	HasLateHolders(h ring.Slot) bool
+	// MustStayMissing reports whether a missing session has to be deleted before anybody learns that it is missing.
+	MustStayMissing(h ring.Slot, id session.ID) bool
 }

@@ -67,6 +67,8 @@ func (r *Runner) Do(o *request.Op) {
 	switch e := o.Entry; {
 	case e != nil && !e.Dead && r.writes.isEnding(e):
 		r.waitForEnd(o, e)
+	case e == nil && o.Origin != request.Handoff && r.writes.judge.MustStayMissing(o.Slot, o.Request.ID):
+		r.waitForEnd(o, nil)
 	case o.Request.Kind.Mutates():
 		r.accept(o)
 	default:
@@ -75,13 +77,16 @@ func (r *Runner) Do(o *request.Op) {
 }
 
 // waitForEnd has an op wait until the tombstone of an expired session is committed. Before that, the next owner
-// could still serve the session (E1).
+// could still serve the session (E1). e is nil for a key that must stay missing.
 func (r *Runner) waitForEnd(o *request.Op, e *session.Entry) {
-	w := r.writes.pending[o.Slot][e.ID]
-	if w == nil {
-		if waits := r.holds.delay(o); waits {
-			return
-		}
+	w := r.writes.pending[o.Slot][o.Request.ID]
+	switch {
+	case w != nil:
+	case r.holds.delay(o):
+		return
+	case e == nil:
+		w = r.writes.buryMissing(o.Slot, o.Request.ID)
+	default:
 		w = r.writes.bury(e, true)
 	}
 	if w == nil {

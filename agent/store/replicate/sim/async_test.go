@@ -128,11 +128,15 @@ func lateMember(seed uint64) *world {
 	o.run(o.now + int64(restart.AwaitFor) + sc)
 	if o.async {
 		o.readAll(untouched, "from the logs of the others")
+	} else {
+		o.awaitEnds = o.now
 	}
 	for _, c := range o.carts {
 		// The absent member's deletion would win. Without a log, nobody can change a session that has an issued id.
 		if !slices.Contains(c.values, "") && (c.id.IsKey() || o.async) && o.chance(0.6) {
 			o.overwrite(c)
+		} else if !o.async && o.chance(0.5) { // an application that does not find a session does not delete it
+			o.read(c)
 		}
 	}
 	o.run(o.now + o.between(0, 60*sc))

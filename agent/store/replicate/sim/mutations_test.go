@@ -38,6 +38,8 @@ var mutations = []mutation{
 		"heir == nil || heir.OldDisk ||", "heir == nil || !heir.OldDisk ||"}}},
 	{"keys stay blind while their holders are late (S9)", "TestSim_lateMember", "", []edit{{"store/replicate/run/env.go",
 		" && !ws.judge.HasLateHolders(h)", ""}}},
+	{"a late member brings back keys that were read as missing (S9)", "TestSim_lateMember", "", []edit{{"store/replicate/verdict/holders.go",
+		"return j.store.IsAway() &&", "return id == \"\" && j.store.IsAway() &&"}}},
 	{"commands go by the machine's clock (C1)", "clocks", "", []edit{{"store/replicate/run/env.go",
 		"Wall: now.Wall,", "Wall: now.Wall - ws.store.(*replica.Store).Clock.Offset().Milliseconds(),"}, {"store/replicate/run/env.go",
 		"import (", "import (\n\"github.com/rondel-project/rondel/agent/store/replicate/replica\""}}},

@@ -138,6 +138,9 @@ func (o *outage) read(c *cart) bool {
 		// outside its set, or by a member that ran longer, as its other holders have it. With async logs,
 		// any cart then reads as the others have it (S11).
 		if (value == "" && c.id.IsKey() || c.apart || o.async) && !o.refuse && o.heldByAbsent && o.isOverdue() {
+			if value == "" && c.id.IsKey() && !o.async && !o.disk { // V25: the user may have logged out, unseen
+				c.values = []string{""}
+			}
 			return false
 		}
 		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)

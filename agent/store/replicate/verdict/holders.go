@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // This file says how long a member without a replica of a slot waits for those that hold it (S8, S9).
@@ -23,6 +25,15 @@ func (j *Judge) mayServeBlind(h ring.Slot) bool { return !j.view.Refuses() && j.
 
 // HasLateHolders implements run.Judge.
 func (j *Judge) HasLateHolders(h ring.Slot) bool { return j.restart.HasLateHolders(h) }
+
+// MustStayMissing implements run.Judge. Without a log, nothing here shows which keys the late holders have. An
+// application that finds no session deletes none at a logout, so their return would undo that (S9).
+func (j *Judge) MustStayMissing(h ring.Slot, id session.ID) bool {
+	if j.view.IsOpen(h) || !id.IsKey() || j.view.Table().Settings.HasLogs() {
+		return false
+	}
+	return j.store.IsAway() && j.store.Holds(h) != replica.Complete && j.HasLateHolders(h)
+}
 
 // hasWaitedFor reports whether this member may create sessions without a slot's holders. A stand-in waits for silent
 // ones as long as these wait in a small cluster before they serve alone, so that a short outage splits nothing.

@@ -20,6 +20,7 @@ type records interface {
 type store interface {
 	Counts(e *session.Entry) bool
 	Holds(h ring.Slot) replica.Holding
+	IsAway() bool
 	MayCreate(h ring.Slot, id session.ID) bool
 	MayOutlive(e *session.Entry) bool
 }

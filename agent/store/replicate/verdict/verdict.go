@@ -150,5 +150,5 @@ func (j *Judge) IsPrepared(h ring.Slot, id session.ID, at int64) bool {
 	}
 	e := j.records.Get(h, id)
 	v := j.decide(h, id, e, false)
-	return v == Missing || v == Serve && !e.IsExpired(at)
+	return v == Missing && !j.MustStayMissing(h, id) || v == Serve && !e.IsExpired(at)
 }

@@ -115,6 +115,34 @@ func TestAsync_logoutsOfAnAgentThatReturnsAnHourLater(t *testing.T) {
 	})
 }
 
+// The only holder cannot write its log, so it saves a file at its stop.
+func TestAsync_logoutsOfALateAgentWithoutALog(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		dir := t.TempDir()
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), withRedisPort(nil), withWitness("m3"), withDurability(config.Memory))
+		logs := filepath.Join(dir, "m2", datadir.Sessions)
+		if err := errors.Join(os.RemoveAll(logs), os.WriteFile(logs, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		ok(t, "settings", c.Member("m1").Do("PUT", "/v1/operator/settings", attrs{"session.durability": "async"}))
+		eachKey(t, c, "m1", "SET login%d ann", "OK")
+		eachKey(t, c, "m1", "SET logout%d ann", "OK")
+		time.Sleep(10 * time.Second)
+		c.Stop("m1")
+		time.Sleep(10 * time.Second)
+		eachKey(t, c, "m2", "DEL logout%d", "1")
+		c.Stop("m2")
+		if err := os.Remove(logs); err != nil {
+			t.Fatal(err)
+		}
+		c.Restart("m1", true)
+		time.Sleep(90 * time.Second)
+		eachKey(t, c, "m1", "EXISTS logout%d", "1")
+		c.Restart("m2", true)
+		wantLoginsOnly(t, c)
+	})
+}
+
 // The only holder returns after the others, and after longer than tombstones are kept.
 func TestAsync_lateAgentAfterANight(t *testing.T) {
 	inBubble(t, func(t *testing.T) {

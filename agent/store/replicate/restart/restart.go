@@ -188,6 +188,9 @@ func (r *Restart) OnNamed() {
 		if s := &r.view.Table().Slots[h]; s.InSyncHas(r.view.Self()) && !s.Lost {
 			continue
 		}
+		if r.view.Table().Settings.Async { // the others may have restarted the slot from older logs (S11)
+			r.store.HintSlot(h, func(e *session.Entry) bool { return e.Dead })
+		}
 		r.records.Each(h, func(e *session.Entry) bool {
 			if !e.Hinted {
 				r.store.Remove(e)

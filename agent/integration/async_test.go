@@ -258,3 +258,20 @@ func TestAsync_agentThatSavesNothingWritesNoLog(t *testing.T) {
 		}
 	})
 }
+
+// The agent takes the others for stopped, and they go on serving.
+func TestRestart_behindAPartitionDeletesNoKeyThatItReads(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability(config.Memory))
+		eachKey(t, c, "m1", "SET login%d ann", "OK")
+		c.Stop("m3")
+		time.Sleep(5 * time.Second)
+		c.Cut("m3")
+		c.Restart("m3", true)
+		c.Cut("m3")
+		time.Sleep(70 * time.Second)
+		eachKey(t, c, "m3", "EXISTS login%d", "0")
+		c.Heal()
+		wantLoginsOnly(t, c)
+	})
+}

@@ -78,6 +78,7 @@ type outage struct {
 
 	awaitEnds    int64 // when the first member that has returned stops waiting for the others
 	heldByAbsent bool  // isHeldByAbsent at the moment of the last response, which do notices up to 5 ms later
+	wasAlone     bool  // the member that gave it had no leader
 }
 
 func (o *outage) running() []*host {
@@ -93,7 +94,7 @@ func (o *outage) do(req *session.Request) (r *session.Response) {
 	h := list[o.rng.IntN(len(list))]
 	h.ask(req, func(a *replica.Answer) {
 		if a != nil { // the member has ended, after the run has failed
-			r, o.heldByAbsent = a.Resp, o.isHeldByAbsent(req.ID)
+			r, o.heldByAbsent, o.wasAlone = a.Resp, o.isHeldByAbsent(req.ID), h.node.IsAlone()
 		}
 	})
 	for r == nil {
@@ -138,7 +139,7 @@ func (o *outage) read(c *cart) bool {
 		// outside its set, or by a member that ran longer, as its other holders have it. With async logs,
 		// any cart then reads as the others have it (S11).
 		if (value == "" && c.id.IsKey() || c.apart || o.async) && !o.refuse && o.heldByAbsent && o.isOverdue() {
-			if value == "" && c.id.IsKey() && !o.async && !o.disk { // V25: the user may have logged out, unseen
+			if value == "" && c.id.IsKey() && !o.async && !o.disk && !o.wasAlone { // V25: the user may have logged out, unseen
 				c.values = []string{""}
 			}
 			return false

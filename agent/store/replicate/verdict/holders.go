@@ -27,9 +27,10 @@ func (j *Judge) mayServeBlind(h ring.Slot) bool { return !j.view.Refuses() && j.
 func (j *Judge) HasLateHolders(h ring.Slot) bool { return j.restart.HasLateHolders(h) }
 
 // MustStayMissing implements run.Judge. Without a log, nothing here shows which keys the late holders have. An
-// application that finds no session deletes none at a logout, so their return would undo that (S9).
+// application that finds no session deletes none at a logout, so their return would undo that (S9). A member without a
+// leader cannot tell late holders from a partition, in which it would delete the keys of those who go on serving.
 func (j *Judge) MustStayMissing(h ring.Slot, id session.ID) bool {
-	if j.view.IsOpen(h) || !id.IsKey() || j.view.Table().Settings.HasLogs() {
+	if j.view.IsOpen(h) || j.view.IsAlone() || !id.IsKey() || j.view.Table().Settings.HasLogs() {
 		return false
 	}
 	return j.store.IsAway() && j.store.Holds(h) != replica.Complete && j.HasLateHolders(h)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // bypassingExpression is bypassing for a location with a regular expression. If that rejects all its requests and the proxy would
@@ -51,4 +53,13 @@ func (c *converter) endingDecides(r request, l *scope) bool {
 	last := r.pattern.NumSubexp()
 	keepsEnding := found[2] == strconv.Itoa(last) && r.pattern.FollowsSlash(last) && strings.HasSuffix(r.pattern.Source, "(.*)$")
 	return keepsEnding && c.testsOnlyRest(l.re, found[1])
+}
+
+// readsBeginning finds what lets an expression see the text before its match.
+var readsBeginning = regexp.MustCompile(`(^|[^\[])\^|\\[AbB]`)
+
+// testsOnlyRest reports whether each path in a directory that matches a pattern has a match after the directory's name.
+func (c *converter) testsOnlyRest(p *pattern.Pattern, dir string) bool {
+	inRest := c.compiled("^" + pattern.Quote(strings.TrimSuffix(dir, "/")) + ".*(?:" + p.Source + ")")
+	return !readsBeginning.MatchString(p.Source) && inRest != nil && c.Covers(inRest, c.prefix(dir), p)
 }

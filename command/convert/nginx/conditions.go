@@ -52,9 +52,6 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 		if part, states := c.switchOf(r, d); part != "" {
 			return c.splitSwitch(r, st, part, states, then, otherwise, unsure)
 		}
-		if ending := r.cachedEnding(st); ending != "" {
-			return c.splitByCachedPage(r, d, ending, then, otherwise, unsure)
-		}
 		switch d.Arg(0) {
 		case "-f", "-e":
 			return c.splitExists(r, d, then, otherwise, unsure)

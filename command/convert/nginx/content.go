@@ -46,9 +46,7 @@ func (c *converter) guardedContent(r request) []answer {
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
 		serve := func(r request) []answer { return c.tryFiles(r, guards, c.serveFiles) }
-		answers = c.byIndexFiles(r, guards, func(r request) []answer {
-			return c.byMediaType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
-		})
+		answers = c.byMediaType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
 	case handler.Name == "fastcgi_pass":
 		run := func(r request, guards draft.Guards, names []string) answer {
 			return c.runScripts(c.withRestForCapture(r.answered()), guards, handler, names)
@@ -177,9 +175,6 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	a.Pattern, a.When, a.Notes = second.Pattern, second.When, slices.Concat(first.Notes, second.Notes)
 	if a.Pattern != first.Pattern && capture.MatchString(fmt.Sprint(first.files)) {
 		r.pattern, r.when = a.Pattern, a.When
-		if first.isForSiblings {
-			return c.findNoFile(r.with(siblingNote(first.first)), first.Guards)
-		}
 		return r.unable(d, "only those that match "+a.Pattern.Text()+", because the files and their fallback need different patterns: if the site has such paths, write try by hand")
 	}
 	switch {

@@ -26,8 +26,8 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 		return missing(r)
 	case r.isIndex, r.isTakenToExist(d):
 		return exists(r)
-	case !r.onlyFiles && c.betweenTests(r, d) != nil:
-		return c.splitBeforeTryFiles(r, d, exists, missing)
+	case !r.onlyFiles && c.passesOnlyIf(r, d):
+		return []answer{r.deny(d, "some paths pass this test and fail try_files, and a route has one test of a file: remove the if or try_files")}
 	case !r.onlyFiles:
 		return c.splitByLookingForFile(r, d, exists, missing)
 	case needsFile && r.noDirAt != r.uri && !r.scope.onlyTestsScript(d): // an earlier test has also let directories pass

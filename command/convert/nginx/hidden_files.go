@@ -2,11 +2,9 @@ package nginx
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -68,7 +66,7 @@ func (h hidden) concerns(chosen *scope) bool {
 	return !sibling.noRegex && !chosen.exact && chosen.re == nil
 }
 
-// hideFiles changes answers so that requests for hidden paths get what those for a missing file get.
+// hideFiles denies the requests for which one of the answers may send a file at a hidden path.
 func (c *converter) hideFiles(r request, list []hidden, answers []answer) []answer {
 	if r.isTrial {
 		return answers
@@ -76,78 +74,34 @@ func (c *converter) hideFiles(r request, list []hidden, answers []answer) []answ
 	for _, h := range list {
 		var changed []answer
 		for _, a := range answers {
-			changed = append(changed, c.hideIn(r, h, a)...)
+			if c.sendsHidden(r, h, a) {
+				denial := a.denied(h.d, "those for the files at the paths that this line may rewrite, because nginx does not send them: add a route for those that should be public")
+				if denial.Hint += "-hidden"; r.uri == vPath && !r.exact {
+					denial.Pattern = cmp.Or(c.Both(c.prefix(r.zone), a.Pattern, h.paths), a.Pattern)
+				}
+				changed = append(changed, denial)
+			}
+			changed = append(changed, a)
 		}
 		answers = changed
 	}
 	return answers
 }
 
-// hideIn returns the answers that replace one: that for its hidden paths, and that for the others.
-func (c *converter) hideIn(r request, h hidden, a answer) []answer {
-	if r.uri != vPath {
-		return c.hideAtNewPath(r, h, a)
+// sendsHidden reports whether an answer may send the file at one of the hidden paths.
+func (c *converter) sendsHidden(r request, h hidden, a answer) bool {
+	if a.Status != 0 || !slices.ContainsFunc(a.files, candidate.hasPath) {
+		return false
 	}
-	zone, paths := c.prefix(r.zone), a.Pattern
+	if r.uri != vPath { // an earlier line has given them another path
+		return a.uri == r.uri && h.location == nil && !r.isIndex && c.Overlap(h.paths, c.pathsOf(r))
+	}
+	paths := a.Pattern
 	if r.exact {
 		paths = pattern.Exact(r.zone)
 	}
-	hasOwnFiles := a.Status == 0 && !a.isRewritten && slices.ContainsFunc(a.files, candidate.hasPath)
-	if !hasOwnFiles || !h.concerns(a.first) || !c.Overlap(zone, paths, h.paths) {
-		return []answer{a}
-	}
-	own := a.onlyFallback(h.d)
-	if c.Covers(h.paths, zone, paths) {
-		return []answer{own}
-	}
-	if own.Pattern = c.narrowedTo(zone, a.Pattern, h.paths); own.Pattern == nil {
-		return []answer{a}
-	}
-	return []answer{own, a}
-}
-
-// hideAtNewPath is hideIn for requests that an earlier line has given another path.
-// Unless all new paths are hidden, it needs a pattern for the requests that get such a path.
-func (c *converter) hideAtNewPath(r request, h hidden, a answer) []answer {
-	hasOwnFiles := a.Status == 0 && a.uri == r.uri && a.Pattern == r.pattern && slices.ContainsFunc(a.files, candidate.hasPath)
-	if !hasOwnFiles || h.location != nil || r.isIndex {
-		return []answer{a}
-	}
-	own := a.onlyFallback(h.d)
-	if c.Covers(h.paths, c.pathsOf(r)) {
-		return []answer{own}
-	}
-	own.Pattern = c.originsOf(r, "", h.paths)
-	if own.Pattern == nil || own.Pattern == pattern.Nothing || capture.MatchString(own.Rewrite+fmt.Sprint(own.files)) {
-		return []answer{a}
-	}
-	return []answer{own, a}
+	return !a.isRewritten && h.concerns(a.first) && c.Overlap(c.prefix(r.zone), paths, h.paths)
 }
 
 // hasPath reports whether a candidate depends on the request's path.
 func (f candidate) hasPath() bool { return !isFixed(f.path) }
-
-// onlyFallback returns an answer without the candidates that depend on the path, because of a rewrite.
-func (a answer) onlyFallback(d *directive) answer {
-	const text = "the files at the paths that this line may rewrite count as missing, because nginx does not send them: add a route for those that should be public"
-	a.Hint, a.Notes = a.Hint+"-hidden", append(slices.Clip(a.Notes), note(d, text))
-	a.files = slices.DeleteFunc(slices.Clone(a.files), candidate.hasPath)
-	if !slices.ContainsFunc(a.files, func(f candidate) bool { return strings.HasSuffix(f.path, "/") }) {
-		a.index, a.barriers = nil, nil
-	}
-	if a.Scripts != nil && !slices.ContainsFunc(a.files, func(f candidate) bool { return f.isScript }) { // no fallback is a script
-		a.Body, a.files, a.serviceHeaders = draft.Body{Guards: a.Guards, MaxBody: a.MaxBody}, nil, nil
-	}
-	return a
-}
-
-// narrowedTo returns a pattern with the captures of own, for its paths that match p or at least have p's prefix. It may return nil.
-func (c *converter) narrowedTo(zone, own, p *pattern.Pattern) *pattern.Pattern {
-	if own == nil {
-		return p
-	}
-	if both := c.Both(zone, p, own); both != nil || !hasPrefix(p) {
-		return both
-	}
-	return c.Both(zone, c.prefix(p.Lead), own)
-}

@@ -105,23 +105,12 @@ func (c *converter) denialFor(a answer, earlier []answer, ending string, isFound
 	if !runsInOwnRoute { // otherwise that route lists the scripts as indexes, and would run them by their own paths too
 		which += " under other names, such as an index, /a.php/b or a new path"
 		extension := path.Ext(ending)
-		denial.When = denial.When.With(draft.Target, slices.Concat(a.testedDirectories(extension), draft.List{indirectTarget(extension)}, detours))
+		denial.When = denial.When.With(draft.Target, slices.Concat(draft.List{indirectTarget(extension)}, detours))
 	}
 	n := denialNote(a.first.d, "only those for "+which+", because nginx does not run them here: "+remedy)
 	n.Place = a.Cites[0] // that may be an if of the server
 	denial.Notes = []draft.Note{n}
 	return denial, true
-}
-
-// testedDirectories returns an exception for each directory whose own route already gives its index this answer's location.
-func (a answer) testedDirectories(extension string) (items draft.List) {
-	for _, dir := range a.from.server.testedDirs {
-		index := dir + "index" + extension
-		if index == a.zone || !a.exact && strings.HasPrefix(index, a.zone) && a.Pattern.Matches(index) {
-			items = append(items, "!~^"+pattern.Quote(dir)+"([?]|$)")
-		}
-	}
-	return items
 }
 
 // indirectTarget returns the item for the targets that name a directory or have PATH_INFO. It also matches those that could hide such

@@ -31,9 +31,7 @@ func (c *converter) addDirectory(r request, a answer, uri, dir string) answer {
 // addIndex adds the candidates for a directory's index, which nginx answers in the location of its own path.
 func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 	names, d := r.scope.indexes()
-	if a.index = nil; r.noIndexIn == r.scope && uri == vPath {
-		return a
-	}
+	a.index = nil
 	if c.joinsIndexWithoutSlash(r, uri) {
 		a.Notes = append(a.Notes, note(r.scope.last("root"), "the directory has no index, where nginx looks for "+r.settled(dir)+names[0]+": end the alias with a slash"))
 		return a

@@ -76,7 +76,7 @@ func (a answer) withFallback(d *directive, second answer) answer {
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the fallback finds no index, because line %d has other names for it: if a directory exists only for the fallback, give it an exact route", second.At.Line)))
 		second.files = withoutDirectories(second.files)
 	}
-	a.files, a.testsWholePath = slices.Concat(a.files, second.files), a.testsWholePath || second.testsWholePath
+	a.files = slices.Concat(a.files, second.files)
 	return a
 }
 

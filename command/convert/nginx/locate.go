@@ -43,7 +43,7 @@ func (c *converter) locate(r request) []answer {
 			}
 			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
 				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
-			if mayMatch && r.liesInOtherZone(l, lead) {
+			if mayMatch && l.liesInOtherZone(lead) {
 				r = c.bypassingGuardsIn(c.bypassing(r, l), l)
 			}
 		}
@@ -54,15 +54,8 @@ func (c *converter) locate(r request) []answer {
 	return append(r.origins.denials, c.hideFiles(r, r.server.hidden, answers)...)
 }
 
-// liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead, and has no
-// routes for these requests either.
-func (r request) liesInOtherZone(l *scope, lead string) bool {
-	if l.isZone() {
-		return !r.hasZoneFor(l)
-	}
-	around := l.zoneBelow(lead)
-	return around != nil && !r.hasZoneFor(around)
-}
+// liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead.
+func (l *scope) liesInOtherZone(lead string) bool { return l.isZone() || l.zoneBelow(lead) != nil }
 
 // addSlash redirects a request to a location whose final slash it lacks.
 func (c *converter) addSlash(r request, l *scope) []answer {
@@ -161,9 +154,7 @@ func (c *converter) enter(r request, l *scope) []answer {
 }
 
 func (c *converter) runLocation(r request, l *scope) []answer {
-	if r = r.limitedBy(l); r.first == nil {
-		r.isSibling = r.namesSibling(l)
-	}
+	r = r.limitedBy(l)
 	r.first, r.mediaType = cmp.Or(r.first, l), ""
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
 		return c.refuseInternal(r)

@@ -161,9 +161,6 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 			add(dir, true)
 		}
 	}
-	for _, z := range s.movedZones(zones) {
-		add(z.Path, z.Exact)
-	}
 	for _, p := range s.spread {
 		for _, h := range p.Heads {
 			add(h.Text, !h.Open)

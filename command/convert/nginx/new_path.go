@@ -100,7 +100,7 @@ func (c *converter) ruleForSomeTargets(r request, passed draft.Guards, lead stri
 		}
 	}
 	for _, l := range r.server.locations {
-		if len(l.path) > len(lead) && strings.HasPrefix(l.path, lead) && l.re == nil && !r.hasZoneFor(l) && c.restricts(r, l, passed) && c.Overlap(c.prefix(l.path), paths) {
+		if len(l.path) > len(lead) && strings.HasPrefix(l.path, lead) && l.re == nil && c.restricts(r, l, passed) && c.Overlap(c.prefix(l.path), paths) {
 			return l
 		}
 	}

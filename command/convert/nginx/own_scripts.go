@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -21,7 +20,7 @@ func (c *converter) separateScripts(answers []answer) (out []answer) {
 		own := slices.IndexFunc(a.files, candidate.isOwnScript)
 		switch {
 		case a.mayRunUploads():
-			out = append(out, c.keepUploadsFromRunning(a, out)...)
+			out = append(out, c.keepUploadsFromRunning(a, out))
 		case own < 0, len(a.files) == 1:
 			out = append(out, a)
 		case !a.runsNamedScript():
@@ -35,25 +34,14 @@ func (c *converter) separateScripts(answers []answer) (out []answer) {
 	return out
 }
 
-// splitByScripts leaves an answer whole if no pattern can divide its paths. Then renderScripts keeps only the script.
+// splitByScripts denies an answer whose paths no pattern can divide, or whose candidates need its captures.
 func (c *converter) splitByScripts(a answer) []answer {
-	zone, extension := c.prefix(a.zone), anyExtensionOf(wildcardsIn(a.Scripts))
 	scripts := a.withoutSources()
-	scripts.Pattern = cmp.Or(
-		c.Both(zone, a.Pattern, c.compiled(extension+"(?:$|/)")),
-		c.Both(zone, a.Pattern, c.compiled(extension+"$")), // for a location that ends in "$" too
-	)
-	if scripts.Pattern == nil {
-		return []answer{a}
+	scripts.Pattern = c.Both(c.prefix(a.zone), a.Pattern, c.compiled(anyExtensionOf(wildcardsIn(a.Scripts))+"(?:$|/)"))
+	if scripts.Pattern == nil || slices.ContainsFunc(scripts.files, candidate.hasCapture) {
+		return []answer{a.denied(a.from.location().d, "a route cannot tell the scripts of this location from its other files"+giveScriptsALocation)}
 	}
-	if slices.ContainsFunc(scripts.files, candidate.hasCapture) { // the new pattern lacks it
-		scripts.files = slices.DeleteFunc(scripts.files, candidate.hasCapture)
-		scripts.Notes = append(slices.Clone(a.Notes), note(a.from.location().d, "a missing script does not get the candidates with a capture"+giveScriptsALocation))
-	}
-	others := a.withoutOwnScript()
-	if !slices.Equal(others.files, []candidate{noScript}) { // otherwise both reject such a file
-		others = others.withAdvice("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")
-	}
+	others := a.withoutOwnScript().withAdvice("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")
 	others.Hint += "-other"
 	return []answer{scripts, others}
 }

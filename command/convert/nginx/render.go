@@ -148,7 +148,10 @@ func (c *converter) renderFiles(a *answer) {
 	root := a.dir
 	if a.keepOwnHeaders(); a.Scripts != nil {
 		c.dropSiblings(a)
-		c.endSearchForOtherScript(a)
+		if c.runsOwnScriptInstead(a) {
+			*a = a.denied(a.from.location().d, "if the script is missing, the route would run the one at the client's own path: name one script, or give the scripts their own paths")
+			return
+		}
 		dropBarriersThatRun(a)
 	}
 	for _, f := range slices.DeleteFunc(slices.Clone(a.files), candidate.isSource) {
@@ -245,17 +248,9 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 			try = try[:last]
 		}
 	}
-	if len(try) > 1 && slices.ContainsFunc(a.files, candidate.isOwnScript) && !a.exact && !c.Covers(scriptPath, c.prefix(a.zone), a.Pattern) {
-		if slices.Contains(a.files, noScript) { // without it, the search would go on to the scripts that nginx rejects
-			a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "scripts get 404, since no pattern tells them from other files" + giveScriptsALocation})
-			return []string{noScript.path}
-		}
-		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "a script runs if it exists, but the other candidates are left out, since no pattern tells scripts from other files" + giveScriptsALocation})
-		return []string{draft.NeverServed}
-	}
 	for i, name := range try {
 		isScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1 || strings.HasPrefix(name, "{path}.php")
-		if isScript && !a.exact && !a.rejectsPathInfo() && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
+		if isScript && !a.exact && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
 			try[i] = a.zone + "{rest}" + strings.TrimPrefix(name, "{path}") // "{path}" would leave a script with PATH_INFO to the next candidate
 		}
 	}

@@ -35,7 +35,6 @@ type request struct {
 	unread     []string                // variables of maps that only this location's headers use, so nginx has not read them before a fallback
 	scope      *scope
 	noDirAt    string // a path at which the tests so far have let no directory pass
-	noIndexIn  *scope // in which a condition has found that its directory has no index
 	indexName  string // the name of the index that a directory's path has got
 	locatedAs  string // the path for which the location was chosen
 	referers   *scope // in which $invalid_referer was first used; nginx keeps that value
@@ -53,7 +52,6 @@ type request struct {
 	isDecoded    bool           // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
 	isFromTarget bool           // a rewrite has made its path of $request_uri, so for nginx that has the escapes and the query
 	relocated    bool           // the location is that of a new path
-	isSibling    bool           // the client's path continues the prefix of an alias: see namesSibling
 	isIndex      bool           // the new path is that of a directory's index
 	inErrorPage  bool           // the new path is that of an error_page
 	isTrial      bool           // its answers are only looked at
@@ -79,7 +77,6 @@ type answer struct {
 	rootKeepsSlash   bool   // for nginx, that root ends in a slash
 	runsOtherScript  bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
 	isRewritten      bool   // a rewrite has given the request its path
-	isForSiblings    bool   // it looks for the files of paths such as "/ax" in "location /a" with an alias
 	repeatsTarget    bool   // its redirect has the path as it was sent, and not the cleaned one
 	needsNewName     bool   // a rule holds for it only because the proxy checks the new path too
 	isOnlyForNewPath bool   // it is a denial that a client's own request for that path does not get
@@ -87,7 +84,6 @@ type answer struct {
 	isInvalid        bool   // it has 404 because nginx makes no valid request, and not because of a guard
 
 	fallbackWidensScripts bool // its fallback has added scripts in every directory
-	testsWholePath        bool // nginx runs one of its scripts only if a file has the whole path, with what would be PATH_INFO
 
 	files           []candidate
 	index           []string          // the names of a directory's index, if one of the files is a directory
@@ -137,7 +133,6 @@ func (r request) answer() answer {
 	l := r.scope.location()
 	a := answer{zone: r.zone, exact: r.exact, from: r.scope, first: cmp.Or(r.first, l), uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
 	a.isRewritten, a.MaxBody = r.cause != nil && r.cause.Name == "rewrite", string(r.maxBody)
-	a.isForSiblings = r.isSibling && !a.isRewritten
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}
 	} else if r.condition != nil {
@@ -165,6 +160,13 @@ func denialNote(d *directive, reason string) draft.Note {
 // deny rejects requests because a guard cannot be kept.
 func (r request) deny(d *directive, reason string) answer {
 	return r.with(denialNote(d, reason)).respond(403)
+}
+
+// denied returns a refusal for the requests of an answer that cannot be kept.
+func (a answer) denied(d *directive, reason string) answer {
+	a.Body, a.files, a.headers, a.serviceHeaders = draft.Body{Status: 403}, nil, nil, nil
+	a.Notes = append(slices.Clip(a.Notes), denialNote(d, reason))
+	return a
 }
 
 // notKept is the status of an answer that cannot be translated. Its route gets 501, which a file may also return itself.

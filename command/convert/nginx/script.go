@@ -42,9 +42,6 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 		if st.re == nil {
 			st.wide = pattern.Loosen(d.Arg(0), false)
 		}
-		if moves := movesOf(st); moves != nil {
-			s.server.moves = append(s.server.moves, moves)
-		}
 	case "set":
 		s.notePathCopy(d)
 		if name := nameOf(d.Arg(0)); s.server.firstSets[name] == nil {

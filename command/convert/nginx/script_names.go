@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -88,3 +89,19 @@ func (r request) beginsWith(template string) bool {
 
 // needsCapture reports whether the files of a location's alias are found by a capture, and not by the zones of its prefix.
 func (l *scope) needsCapture() bool { return l.re != nil || l.aliasStem() == "" }
+
+// checkMovedScripts deals with SCRIPT_NAME in a route that finds its scripts below another prefix. The proxy would begin
+// it with the client's prefix, and nginx begins it with the new one.
+func (a *answer) checkMovedScripts() {
+	isMoved := func(f candidate) bool { // checkScriptNames has the candidates that are scripts themselves
+		return !f.isScript && movesPrefix(strings.TrimPrefix(f.path, a.dir)) && !scriptEnd.MatchString(f.path)
+	}
+	switch {
+	case !a.isRewritten || a.from.alias() != nil || a.Params["SCRIPT_NAME"] != "" || !slices.ContainsFunc(a.files, isMoved):
+	case len(a.Scripts) == 1:
+		a.Params = maps.Clone(a.Params)
+		a.Params["SCRIPT_NAME"] = a.Scripts[0]
+	default:
+		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: hasClientsPrefix})
+	}
+}

@@ -138,3 +138,17 @@ func (c *converter) withoutLostPathInfo(r, named request, name string) request {
 	}
 	return named
 }
+
+// passesOnlyIf reports whether "/a.php/b" or a directory may pass a location's if, and fail its try_files. nginx then
+// has three answers, and a route has two: one if it finds a script, and one if it does not.
+func (c *converter) passesOnlyIf(r request, test *directive) bool {
+	tries := r.scope.own["try_files"]
+	if tries == nil {
+		return false
+	}
+	if c.allowsPathInfo(r, test) && !c.allowsPathInfo(r, tries[0]) {
+		return true
+	}
+	findsDirectories := r.scope.acceptsDirectories(tries[0]) || slices.Contains(tries[0].Args, "$uri/")
+	return r.scope.runsIndexes() && r.scope.acceptsDirectories(test) && !findsDirectories
+}

@@ -24,13 +24,11 @@ type server struct {
 	spread        []*pattern.Pattern             // its expressions that are only lists of zones
 	hasZones      map[*pattern.Pattern]bool      // the same
 	redirects     map[*pattern.Pattern]bool      // those of them that only redirect whole paths
-	moves         [][]move                       // of each rewrite that has any
 	loosened      []*scope                       // its locations whose expressions have no form in RE2
 	hidden        []hidden                       // the paths of the rewrites in those that are left out
 	zones         map[pattern.Head]bool          // all that it has
 	newZones      []*draft.Zone                  // those that addExactZone has added, and that have no answers yet
 	indexZones    int                            // how many directories on this machine have a zone because of their index
-	testedDirs    []string                       // the directories whose routes byIndexFiles has written
 	originDenials int                            // in the zone that is being answered
 	choices       map[string][]choice            // see choicesIn
 	jumpsToRules  map[jumpKey][]*pattern.Pattern // see pathsToRules

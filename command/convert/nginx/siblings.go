@@ -55,40 +55,6 @@ func siblingOf(dir string) string {
 	return ""
 }
 
-// namesSibling reports whether clients ask for paths such as "/ax" in "location /a" with an alias. It is false if the location
-// has an if or a rewrite, which may be meant for those paths.
-func (r request) namesSibling(l *scope) bool {
-	isPlainAlias := l.re == nil && l.aliasStem() != "" && len(l.script.steps) == 0
-	return isPlainAlias && r.server.hasScripts && r.uri == vPath && !strings.HasPrefix(r.zone+"/", l.path+"/")
-}
-
-// summarizeSiblingNotes replaces the messages that concern only such paths with one that says so. Their own texts read as if
-// the application itself were affected, and none of their remedies is as simple as a final slash.
-func summarizeSiblingNotes(zones []*draft.Zone, answers [][]answer) {
-	concernsOthers := map[draft.Note]bool{}
-	for i, z := range zones {
-		for j, rule := range z.Rules {
-			for _, n := range rule.Notes {
-				concernsOthers[n] = concernsOthers[n] || !answers[i][j].isForSiblings
-			}
-		}
-	}
-	for i, z := range zones {
-		for j, rule := range z.Rules {
-			isOwn := func(n draft.Note) bool { return !concernsOthers[n] }
-			differs := slices.ContainsFunc(rule.Notes, func(n draft.Note) bool { return isOwn(n) && !n.Minor })
-			if !differs || rule.Status != 0 { // a denial or a 501 keeps its reason
-				continue
-			}
-			rule.Notes = append(slices.DeleteFunc(slices.Clone(rule.Notes), isOwn), siblingNote(answers[i][j].first))
-		}
-	}
-}
-
-func siblingNote(l *scope) draft.Note {
-	return note(l.d, "a path such as "+l.path+"x may get another response, where nginx takes it for a file beside the alias: "+endWithSlashes(l.path))
-}
-
 func endWithSlashes(stem string) string {
 	return "write the location as " + stem + "/ and the alias with a final slash, and let an exact location redirect " + stem
 }

@@ -157,13 +157,10 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 	}
 	for i, z := range out.zones {
 		for _, a := range answers[i] {
-			rule := c.render(a)
-			c.checkLoginOfNoScript(requests[i], a.from, rule)
-			z.Rules = append(z.Rules, rule)
+			z.Rules = append(z.Rules, c.render(a))
 			s.hasUpstream = s.hasUpstream || a.Service != "" || a.Login.URL != ""
 		}
 	}
-	summarizeSiblingNotes(out.zones, answers)
 	exacts := map[string]*draft.Zone{}
 	for _, z := range out.zones {
 		if z.Exact {

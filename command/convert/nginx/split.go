@@ -101,15 +101,11 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 			return yes(capturedTail(r, p, lead, tail))
 		case c.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && c.coversLonger(r, p):
 			return yes(r.captured(p, lostCapture))
-		}
-		own := c.beforeMove(r, p)
-		if own == nil {
+		case !c.matchesAtEitherPrefix(r, p):
 			return unsure(r)
 		}
-		if matches := yes; own == p { // a capture may have the prefix
-			yes = func(r request) []answer { return matches(r.captured(own, lostCapture)) }
-		}
-		p, hasZones = own, false
+		matches := yes
+		yes, hasZones = func(r request) []answer { return matches(r.captured(p, lostCapture)) }, false // a capture may have the prefix
 	}
 	zone := c.prefix(r.zone)
 	switch {
@@ -145,6 +141,13 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 		return yes(matched)
 	}
 	return append(yes(matched), no(r)...)
+}
+
+// matchesAtEitherPrefix reports whether only the prefix of a request's path has changed, and a pattern does not depend on that.
+func (c *converter) matchesAtEitherPrefix(r request, p *pattern.Pattern) bool {
+	lead, keepsRest := strings.CutSuffix(strings.Replace(r.uri, vPath, r.zone+vRest, 1), vRest)
+	hasNewPrefix := keepsRest && isFixed(lead) && strings.HasSuffix(lead, "/")
+	return hasNewPrefix && !r.isIndex && !r.isTrial && c.testsOnlyRest(p, lead) && c.testsOnlyRest(p, r.zone)
 }
 
 // isKnownToMiss reports whether a pattern has not matched the client's path, and so does not match the present one.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -39,37 +38,16 @@ func (a answer) mayRunFile(f candidate) bool {
 	return !f.isScript && !f.isDirectory() && !isFixed(f.path) && (!beginsWithPath || ending == "")
 }
 
-// keepUploadsFromRunning gives the paths with a script's name an answer that runs only the fallback. earlier has the answers before a.
-func (c *converter) keepUploadsFromRunning(a answer, earlier []answer) []answer {
-	const remedy = ", so that no uploaded script runs: let the fallback name one script, such as /index.php"
-	zone, d := c.prefix(a.zone), a.from.location().d
+// keepUploadsFromRunning denies an answer whose route could run a file that nginx only sends. earlier has the answers before a.
+func (c *converter) keepUploadsFromRunning(a answer, earlier []answer) answer {
 	extension := anyExtensionOf(wildcardsIn(a.Scripts))
 	named := c.compiled(extension + "(?:$|/)")
 	hasOtherFiles := slices.ContainsFunc(a.files, func(f candidate) bool { return a.mayRunFile(f) && f.path != a.dir+vPath })
 	switch {
-	case a.exact && !named.Matches(a.zone), !c.Overlap(zone, a.Pattern, named): // no path names a script
-		return []answer{a}
+	case a.exact && !named.Matches(a.zone), !c.Overlap(c.prefix(a.zone), a.Pattern, named): // no path names a script
+		return a
 	case !hasOtherFiles && c.getsNoScripts(a, c.compiled(extension+"$"), earlier): // clients can run these scripts anyway, or a rule rejects them
-		return []answer{a}
+		return a
 	}
-	if a = a.withSearchEnded(d); !slices.ContainsFunc(a.files, a.mayRunFile) {
-		return []answer{a}
-	}
-	scripts := a
-	scripts.files, scripts.Hint = slices.DeleteFunc(slices.Clone(a.files), a.mayRunFile), a.Hint+"-scripts"
-	if hasOtherFiles {
-		scripts.Notes = append(slices.Clip(a.Notes), note(d, "the files for a path such as /a.php/b count as missing"+remedy))
-	}
-	if a.exact || c.Covers(named, zone, a.Pattern) {
-		return []answer{scripts}
-	}
-	if scripts.Pattern = c.Both(zone, a.Pattern, named); scripts.Pattern == nil {
-		scripts.Pattern, scripts.Notes = a.Pattern, append(slices.Clip(a.Notes), note(d, "all of its files count as missing"+remedy))
-		return []answer{scripts}
-	}
-	if slices.ContainsFunc(scripts.files, candidate.hasCapture) { // the new pattern may lack it
-		scripts.Body, scripts.files = draft.Body{Status: 404, Guards: a.Guards}, nil
-		scripts.Notes = append(slices.Clip(a.Notes), note(d, "a path such as /a.php gets 404"+remedy))
-	}
-	return []answer{scripts, a}
+	return a.denied(a.from.location().d, "the fallback may be any script, so the route would also run uploaded ones: let the fallback name one script, such as /index.php")
 }

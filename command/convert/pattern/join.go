@@ -71,21 +71,6 @@ func (p *Pattern) WithOptionalGroup() *Pattern {
 	return narrow
 }
 
-// WithOtherLead returns "^/b/(x|y)" for "^/a/(x|y)", with the same captures. It returns nil unless the expression begins
-// with the first text.
-func (p *Pattern) WithOtherLead(lead, other string) *Pattern {
-	source, ignoresCase := strings.CutPrefix(p.Source, "(?i)")
-	rest, ok := strings.CutPrefix(source, "^"+Quote(lead))
-	if !ok || HasChoice(source) || strings.IndexAny(rest, "?*+{") == 0 {
-		return nil
-	}
-	if ignoresCase {
-		rest = "(?i:" + rest + ")"
-	}
-	moved, _ := Compile("^" + Quote(other) + rest) // nil if it is too large
-	return moved
-}
-
 // AtStart returns a pattern that captures the same as p in the paths within, and does not search for its match. It
 // returns nil if a match may begin later in one of them.
 func (c *Comparer) AtStart(within, p *Pattern) *Pattern {

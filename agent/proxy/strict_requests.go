@@ -41,6 +41,8 @@ func whyUnusual(q *http1.Request) string {
 		return "the method must be in capital letters"
 	case !route.IsWellFormed(q.Path):
 		return `the path must begin with a slash, and have no invalid escape, no %00 and no ".." above its root`
+	case route.HasOddCharacter(q.Path):
+		return "the path has a control character, a long s or a Kelvin sign"
 	case q.Host != nil && hasEmptyLabel(q.Host):
 		return "the host is empty, or has an empty label"
 	case namesTwoHosts(q):

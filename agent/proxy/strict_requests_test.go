@@ -14,6 +14,8 @@ func TestStrictRequests_rejectWhatNginxRejects(t *testing.T) {
 	heads := map[string]int{
 		"TRACE /" + host: 405, "Post /" + host: 400, "M-SEARCH /" + host: 200, "OPTIONS *" + host: 400,
 		"GET /a%zz" + host: 400, "GET /a%2" + host: 400, "GET /a%00" + host: 400, "GET /a%25zz?%zz%00" + host: 200,
+		"GET /a%0A" + host: 400, "GET /a%1fb" + host: 400, "GET /%7F" + host: 400, "GET /a%20?%0A" + host: 200,
+		"GET /%C5%BF" + host: 400, "GET /\xe2%84%aa" + host: 400, "GET /%C5%BE%E2%84%A2" + host: 200,
 		"GET /../a" + host: 400, "GET /a/%2e%2e/.." + host: 400, "GET /a/../b" + host: 200, "GET /..a" + host: 200,
 		"GET / HTTP/1.1\r\nHost: a..b\r\n": 400, "GET / HTTP/1.1\r\nHost: \r\n": 400, "GET / HTTP/1.1\r\nHost: [::1]:80\r\n": 200,
 		"GET / HTTP/1.1\r\nHost: a.b.\r\n": 200, "GET / HTTP/1.0\r\n": 200,

@@ -156,6 +156,21 @@ func IsWellFormed(path []byte) bool {
 	return isBelowRoot
 }
 
+// HasOddCharacter reports whether a path has a character by which it could avoid a pattern that was written for PCRE. There,
+// a dot matches no line break, and "$" also matches before one. And RE2 takes two letters outside ASCII for "s" and "k"
+// where it ignores case.
+func HasOddCharacter(path []byte) bool {
+	const longS, kelvin = 0xC5BF, 0xE284AA // in UTF-8
+	last := uint32(0)                      // bytes
+	for rest := path; len(rest) > 0; {
+		b, n := decodeByte(rest)
+		if last, rest = last<<8|uint32(b), rest[n:]; b < ' ' || b == 0x7F || last&0xFFFF == longS || last&0xFFFFFF == kelvin {
+			return true
+		}
+	}
+	return false
+}
+
 // EscapePath returns a decoded path as it is sent. Agents compare the result with each other's.
 func EscapePath(path []byte) string { return (&url.URL{Path: string(path)}).EscapedPath() }
 

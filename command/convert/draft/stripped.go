@@ -4,14 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // sharedRule is a route whose rules hold for the stripped paths of a service, because another route without strip_prefix has that service.
 type sharedRule struct{ rule, other *route }
-
-var withoutControl = pattern.Must(`^[^\x00-\x1f]*$`)
 
 // separateStripped keeps the rules of other routes from a route with strip_prefix. The proxy takes a stripped path for an
 // alias if it is below the path of another route to the same service, which may also be one for a wildcard or for any host.
@@ -38,7 +34,7 @@ func (b *builder) separateStripped() {
 func (b *builder) separateStrippedOf(site, wider []*route) {
 	var rules []*route
 	for _, r := range site {
-		if (r.refuses() || !(Guards{}).Include(r.Guards)) && r.Hint != OddPaths && b.Overlap(r.Pattern, withoutControl) {
+		if (r.refuses() || !(Guards{}).Include(r.Guards)) && r.Hint != OddPaths {
 			rules = append(rules, r)
 		}
 	}

@@ -187,11 +187,11 @@ func (s *Service) write(l *lines) {
 func (r *route) write(l *lines, p *Proxy) {
 	l.words("host", r.hosts)
 	if r.exact || !slices.Equal(r.paths, []string{"/"}) {
-		l.words("path", strings.Fields(strings.ReplaceAll(strings.Join(r.paths, " "), "\n", "%0A")))
+		l.words("path", r.paths)
 	}
 	l.flag("exact", r.exact)
 	l.flag("any_spelling", r.needsAnySpelling(p))
-	l.text("pattern", r.Pattern.Written())
+	l.text("pattern", r.Pattern.Text())
 	l.number("order", r.order)
 	if r.Service != r.name {
 		l.text("service", r.Service)

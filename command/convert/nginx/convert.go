@@ -47,12 +47,11 @@ type converter struct {
 	wellKnownDirs     map[string][]string // see addWellKnownScripts
 	isUnderscoreAName bool                // see hasUnderscoreApart
 
-	isBare       bool       // the file has locations without a server
-	verifies     bool       // some upstream's certificate is verified
-	hasLogin     bool       // some route has a login, and the note about it is written
-	forwarding   *directive // the first that passes a forwarding header on
-	firstFastCGI *directive // the first fastcgi_pass that requests reach
-	lostRealIP   *directive // clients' addresses differ because of it
+	isBare     bool       // the file has locations without a server
+	verifies   bool       // some upstream's certificate is verified
+	hasLogin   bool       // some route has a login, and the note about it is written
+	forwarding *directive // the first that passes a forwarding header on
+	lostRealIP *directive // clients' addresses differ because of it
 
 	answeringLines int // the locations, rewrites and returns of the file
 	filesSeen      int // entries that the search for links has read

@@ -17,7 +17,6 @@ type doubts struct {
 	isStricter map[*pattern.Pattern]bool // it cannot open anything
 
 	d        *directive      // the first that has any
-	redirect *directive      // the first of a whole path; it has doubts even if an earlier line takes that path
 	counts   *directive      // the first whose expression counts bytes
 	coarse   *directive      // the first for which ordinary paths count as doubtful, since it tests a new path
 	isUnseen bool            // the answers do not show what such a path would have got otherwise
@@ -67,20 +66,6 @@ func (all *doubts) addUnseen(p *pattern.Pattern) {
 	all.isUnseen = all.isUnseen || len(p.Doubts) > 0 && !all.isStricter[p]
 }
 
-// isUselessTwin reports whether a zone is only for a final line break, protects nothing, and would need routes of its own.
-// That of the path without the line break is the original.
-func isUselessTwin(z, original *draft.Zone) bool {
-	protects := func(r *draft.Rule) bool {
-		return r.Status >= 400 && r.Status != 501 || !(draft.Guards{}).Include(r.Guards)
-	}
-	if !strings.HasSuffix(z.Path, "\n") {
-		return false
-	}
-	isSame := original != nil && (&draft.Zone{Path: z.Path, Exact: true, Rules: original.Rules}).Key() == z.Key()
-	hasFiles := slices.ContainsFunc(z.Rules, func(r *draft.Rule) bool { return r.Root != "" }) // it finds none
-	return !slices.ContainsFunc(z.Rules, protects) && (!isSame || hasFiles)
-}
-
 // isException reports whether an answer with a pattern lets requests pass that a later one would stop.
 func isException(answers []answer) bool {
 	for i, a := range answers {
@@ -99,14 +84,14 @@ func isException(answers []answer) bool {
 func (c *converter) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
 	const longest = 3500
 	all := s.doubts
-	if all.d = cmp.Or(all.d, all.redirect); all.d == nil {
+	if all.d == nil {
 		return nil
 	}
 	outcome, rejects := "may match differently", len(all.sources) > 0 && s.isGuarded() && (all.isUnseen || slices.ContainsFunc(answers, isException))
 	if rejects {
 		outcome = "gets 403 where it could avoid a rule"
 	}
-	n := remark(all.d, "nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII "+outcome+"; ordinary paths are not affected")
+	n := remark(all.d, "nginx's expressions match bytes, so a path with a rare character outside ASCII "+outcome+"; ordinary paths are not affected")
 	if all.counts != nil {
 		n = note(all.counts, "the expression counts bytes, and a pattern counts characters, so a path outside ASCII "+outcome+": name the characters, as in [a-z0-9]{2}")
 	} else if all.coarse != nil && rejects {
@@ -117,8 +102,8 @@ func (c *converter) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
 	}
 	source := strings.Join(slices.Sorted(maps.Keys(all.sources)), "|")
 	if len(source) > longest || c.compiled(source) == nil {
-		source = `\n|[^[:ascii:]]`
-		n = note(all.d, "paths with a line break or a character outside ASCII are denied, because many expressions could read them differently: escape the dots that mean a dot")
+		source = `[^[:ascii:]]`
+		n = note(all.d, "paths with a character outside ASCII are denied, because many expressions could read them differently: escape the dots that mean a dot")
 	}
 	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: c.compiled(source), Body: draft.Body{Status: 403}, Notes: []draft.Note{n}}
 }

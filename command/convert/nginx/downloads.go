@@ -38,7 +38,7 @@ func (l *scope) downloadPrefix() string {
 }
 
 // neverSent matches the paths of the files that no route sends.
-var neverSent = pattern.Must(`/[.]|[.]php(/|\n?$)`)
+var neverSent = pattern.Must(`/[.]|[.]php(/|$)`)
 
 // rivalsOf returns the other locations that nginx may choose for a download below a location's prefix.
 func (c *converter) rivalsOf(l *scope) (rivals []*scope) {

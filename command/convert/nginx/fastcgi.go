@@ -14,8 +14,6 @@ import (
 // scriptPlaceholder stands for SCRIPT_FILENAME in params.
 const scriptPlaceholder = "{script_filename}"
 
-const controlNote = "a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected"
-
 const otherDocumentURI = "DOCUMENT_URI is the script's path instead of the request's: check that the script does not read it"
 
 // ownParams are the variables that Rondel sets itself, each with the values of nginx that mean the same.
@@ -41,7 +39,6 @@ func (s *scope) param(name string) *directive {
 
 // runScripts answers with the first script that exists of those that try_files names, or with the request's own.
 func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, names []string) answer {
-	r.zone = strings.TrimSuffix(r.zone, "\n") // the proxy runs no script for such a path
 	filename := r.scope.param("SCRIPT_FILENAME")
 	if filename == nil {
 		filename = &directive{Args: []string{"", "$request_filename"}}
@@ -101,10 +98,6 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	}
 	if c.runsIndexForDirectory(r, filename) && r.scope.param("DOCUMENT_URI") != nil {
 		a.Notes = append(a.Notes, note(r.scope.last("fastcgi_index"), otherDocumentURI))
-	}
-	if c.firstFastCGI == nil {
-		c.firstFastCGI = pass
-		c.out.Notes = append(c.out.Notes, remark(pass, controlNote))
 	}
 	a.Request = map[string]string{}
 	c.addParams(r, &a)
@@ -175,7 +168,7 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 
 var (
 	scriptExtensions = strings.Fields("php php5 php7 phtml phar cgi fcgi pl py")
-	scriptPath       = pattern.Must(`(?i)\.(php\d|` + strings.Join(scriptExtensions, "|") + `)\n?($|/)`)
+	scriptPath       = pattern.Must(`(?i)\.(php\d|` + strings.Join(scriptExtensions, "|") + `)($|/)`)
 	withPathInfo     = pattern.Must(`[.]php/`)
 )
 
@@ -279,7 +272,7 @@ func (s *scope) losesPathInfo() bool {
 	return s.last("fastcgi_split_path_info") == nil || tries != nil && slices.Contains([]string{"$fastcgi_script_name", "$uri"}, tries[0].Arg(0))
 }
 
-var endsWithScript = pattern.Must(`(?i)\.php\n?$`)
+var endsWithScript = pattern.Must(`(?i)\.php$`)
 
 // namesScriptFile reports whether an argument repeats SCRIPT_FILENAME, and that has nothing after the script's name.
 func (c *converter) namesScriptFile(r request, arg string) bool {

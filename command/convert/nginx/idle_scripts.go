@@ -194,18 +194,15 @@ func (c *converter) scriptsAmong(a answer, ending string) *pattern.Pattern {
 	switch {
 	case a.Pattern == nil:
 		return all
-	case c.Covers(c.compiled(pattern.Quote(path.Ext(ending))+`\n?$`), zone, a.Pattern):
+	case c.Covers(c.compiled(pattern.Quote(path.Ext(ending))+"$"), zone, a.Pattern):
 		return a.Pattern
 	}
 	found := c.compiled("^(.*)"+all.Source).Origins("${1}"+ending, a.zone, a.Pattern) // it may match too much
-	if found != nil && c.Covers(a.Pattern, zone, found, withoutLineBreak) {
+	if found != nil && c.Covers(a.Pattern, zone, found) {
 		return found
 	}
 	return c.Both(zone, a.Pattern, all)
 }
-
-// withoutLineBreak leaves out paths that never run a script anyway.
-var withoutLineBreak = pattern.Must(`^[^\n]*\z`)
 
 func (a answer) hasCondition() bool { return draft.Key(a.When) != draft.Key(draft.When{}) }
 

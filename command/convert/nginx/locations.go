@@ -133,7 +133,7 @@ func isSpread(p *pattern.Pattern) bool {
 
 // zonesOf returns the zones within which a server's requests differ only by patterns and conditions.
 func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
-	seen, twins := map[pattern.Head]bool{}, map[pattern.Head]bool{} // "$" also matches before a final line break
+	seen := map[pattern.Head]bool{}
 	add := func(path string, exact bool) {
 		if h := (pattern.Head{Text: path, Open: !exact}); !seen[h] && isPlain(path) {
 			seen[h], zones = true, append(zones, &draft.Zone{Path: path, Exact: exact})
@@ -164,9 +164,6 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 	for _, p := range s.spread {
 		for _, h := range p.Heads {
 			add(h.Text, !h.Open)
-			if twin := (pattern.Head{Text: h.Text + "\n"}); !h.Open && !s.redirects[p] && p.Matches(twin.Text) && !twins[twin] {
-				twins[twin], zones = true, append(zones, &draft.Zone{Path: twin.Text, Exact: true})
-			}
 		}
 	}
 	for _, name := range s.tested {
@@ -237,13 +234,7 @@ func (c *converter) findChoices(s *server, zone string) []choice {
 	base, regexes := s.descend(zone, false)
 	partial := slices.DeleteFunc(slices.Clone(s.partial), func(l *scope) bool { return !strings.HasPrefix(l.path, zone) || l.zoneBelow(zone) != nil })
 	slices.SortStableFunc(partial, func(a, b *scope) int { return cmp.Compare(len(b.path), len(a.path)) })
-	exact := func(path string) []*pattern.Pattern {
-		p := pattern.Exact(path)
-		if slices.ContainsFunc(regexes, func(o *scope) bool { return o.re.Matches(path + "\n") }) { // it seems to leave nothing for that expression
-			p.Doubts = []string{"^" + pattern.Quote(path) + `\n$`}
-		}
-		return []*pattern.Pattern{p}
-	}
+	exact := func(path string) []*pattern.Pattern { return []*pattern.Pattern{pattern.Exact(path)} }
 	var first, before, after []choice
 	for i, l := range partial {
 		stem := strings.TrimSuffix(l.path, "/")

@@ -148,7 +148,7 @@ func (c *converter) withPathsToRulesDenied(r request, lost []jump, usual []answe
 		if denied == nil {
 			continue
 		}
-		r.server.doubts.add(j.d, j.takes) // the denial may miss a path with a line break
+		r.server.doubts.add(j.d, j.takes) // the denial may miss a path outside ASCII
 		r.server.doubts.addUnseen(j.takes)
 		denial := r.denyNewPath(j.d, "those that the line may lead to further rules, since no route applies it")
 		if denial.Pattern = pattern.Union(denied); denial.Pattern == nil {

@@ -127,8 +127,7 @@ func (r request) leavesToMountZone(l *scope) bool {
 	return isClientsPath && !r.exact && len(dir) > len(r.zone) && r.server.zones[pattern.Head{Text: dir, Open: true}] && strings.HasPrefix(l.re.Lead, dir)
 }
 
-// withRestForCapture writes the capture that names a script as what follows the zone's prefix. The two differ only for a path
-// that ends in a line break, and that runs no script.
+// withRestForCapture writes the capture that names a script as what follows the zone's prefix.
 func (c *converter) withRestForCapture(r request) request {
 	l := r.scope.location()
 	dir := l.dirOfCapturedScripts()

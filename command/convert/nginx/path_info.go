@@ -60,7 +60,7 @@ func (c *converter) matchesByPathInfo(a answer) bool {
 		return false
 	}
 	ofOwnScripts := scriptAndPathInfo.Origins("${1}", a.zone, a.Pattern)
-	return ofOwnScripts == nil || !c.Covers(ofOwnScripts, c.prefix(a.zone), a.Pattern, afterOrdinaryScript, withoutLineBreak)
+	return ofOwnScripts == nil || !c.Covers(ofOwnScripts, c.prefix(a.zone), a.Pattern, afterOrdinaryScript)
 }
 
 // group matches a group in an expression, which may have others within it.
@@ -96,7 +96,7 @@ func (c *converter) splitsElsewhere(s *scope, paths []*pattern.Pattern) bool {
 		return true
 	}
 	script, rest := split.Group(1), split.Group(2)
-	keepsWholePath := twoGroups.MatchString(d.Arg(0)) && takesTheRest.MatchString(d.Arg(0)) && c.Covers(c.compiled("^"+script+rest+`\n?$`), split)
+	keepsWholePath := twoGroups.MatchString(d.Arg(0)) && takesTheRest.MatchString(d.Arg(0)) && c.Covers(c.compiled("^"+script+rest+"$"), split)
 	isUsual := keepsWholePath && c.Covers(endsLikeScript, c.compiled("^"+script+"$"))
 	return !isUsual && c.Overlap(append(paths, split, withoutDoubleSlash)...)
 }

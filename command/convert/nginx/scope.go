@@ -52,7 +52,7 @@ var places = map[string]string{
 func (c *converter) readScope(block *directive, parent *scope) *scope {
 	s := &scope{d: block, parent: parent, own: map[string][]*directive{}}
 	if block.Name == "server" {
-		s.server = &server{scope: s, firstSets: map[string]*directive{}, literals: c.literals, byName: map[string]*scope{}, choices: map[string][]choice{}, lenders: map[lender][]string{}, jumpsToRules: map[jumpKey][]*pattern.Pattern{}, hasZones: map[*pattern.Pattern]bool{}, redirects: map[*pattern.Pattern]bool{}, doubts: newDoubts()}
+		s.server = &server{scope: s, firstSets: map[string]*directive{}, literals: c.literals, byName: map[string]*scope{}, choices: map[string][]choice{}, lenders: map[lender][]string{}, jumpsToRules: map[jumpKey][]*pattern.Pattern{}, hasZones: map[*pattern.Pattern]bool{}, doubts: newDoubts()}
 		c.servers = append(c.servers, s.server)
 	} else if parent != nil {
 		s.server = parent.server

@@ -34,12 +34,7 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 	st := &step{d: d, isForMissingFiles: s.d.Name == "if" && strings.HasPrefix(s.d.Arg(0), "!-") && slices.Contains(ownFile, s.d.Arg(1))}
 	switch d.Name {
 	case "rewrite":
-		if st.re = c.readPattern(d, s.server, d.Arg(0), false); st.redirectsLiterals() { // they may be thousands, so each gets only one path
-			s.server.redirects[st.re], st.re.Doubts = true, append(st.re.Doubts, `\n$`)
-			s.server.doubts.isStricter[st.re] = true
-			s.server.doubts.redirect = cmp.Or(s.server.doubts.redirect, d)
-		}
-		if st.re == nil {
+		if st.re = c.readPattern(d, s.server, d.Arg(0), false); st.re == nil {
 			st.wide = pattern.Loosen(d.Arg(0), false)
 		}
 	case "set":

@@ -23,7 +23,6 @@ type server struct {
 	internals     []*scope                       // those that clients cannot request
 	spread        []*pattern.Pattern             // its expressions that are only lists of zones
 	hasZones      map[*pattern.Pattern]bool      // the same
-	redirects     map[*pattern.Pattern]bool      // those of them that only redirect whole paths
 	loosened      []*scope                       // its locations whose expressions have no form in RE2
 	hidden        []hidden                       // the paths of the rewrites in those that are left out
 	zones         map[pattern.Head]bool          // all that it has

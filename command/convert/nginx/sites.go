@@ -161,15 +161,6 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 			s.hasUpstream = s.hasUpstream || a.Service != "" || a.Login.URL != ""
 		}
 	}
-	exacts := map[string]*draft.Zone{}
-	for _, z := range out.zones {
-		if z.Exact {
-			exacts[z.Path] = z
-		}
-		if isUselessTwin(z, exacts[strings.TrimSuffix(z.Path, "\n")]) {
-			z.Rules, s.doubts.d = nil, cmp.Or(s.doubts.d, s.doubts.lines[s.spread[0]])
-		}
-	}
 	keys, doubtful := make([]string, len(answers)), c.ruleForDoubts(s, answers)
 	for i, z := range out.zones {
 		if doubtful != nil && (!z.Exact || doubtful.Pattern.Matches(z.Path)) {

@@ -10,8 +10,8 @@ import (
 // capture is a numbered group of a pattern, which Origins limits to some of its values.
 type capture struct {
 	*part
-	number          int  // 0 if it cannot be limited
-	takesRestOfLine bool // it is "(.*)" or "(.+)" at the end of the pattern
+	number    int  // 0 if it cannot be limited
+	takesRest bool // it is "(.*)" or "(.+)" at the end of the pattern
 }
 
 // capture describes a group. One that is repeated counts as any text, since its value is only that of the last round.
@@ -23,7 +23,7 @@ func (p *Pattern) capture(n int, comparer *Comparer) capture {
 	inner := around[0].Sub[0]
 	isOptional := slices.ContainsFunc(around, func(re *syntax.Regexp) bool { return re.Op != syntax.OpConcat && re.Op != syntax.OpCapture })
 	isLast := !p.isLoose && p.tree.Op == syntax.OpConcat && p.tree.Sub[len(p.tree.Sub)-1] == around[0]
-	return capture{part: newPart(inner, isOptional, comparer), number: n, takesRestOfLine: isLast && isGreedyDot(inner)}
+	return capture{part: newPart(inner, isOptional, comparer), number: n, takesRest: isLast && isGreedyDot(inner)}
 }
 
 // pathTo returns a capture and the expressions around it, from the inside out, or nil if there is no such capture.
@@ -76,8 +76,8 @@ func (g capture) limited(source string, values []string) string {
 	if !whole(inner).Matches("/") {
 		source = withRequiredGroup(source, g.number)
 	}
-	if g.takesRestOfLine {
-		inner = grouped(inner) + `(?:\n|$)`
+	if g.takesRest {
+		inner = grouped(inner) + "$"
 	}
 	if strings.Contains(source, "(?i") { // it would narrow a class such as [^a-z]
 		inner = "(?-i:" + inner + ")"

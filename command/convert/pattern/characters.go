@@ -9,18 +9,13 @@ import (
 // characters is a set of ranges. Each has two elements: its first and its last character.
 type characters []rune
 
-var (
-	allCharacters = characters{0, unicode.MaxRune}
-	dotOfPCRE     = characters{0, '\n' - 1, '\n' + 1, unicode.MaxRune}
-)
+var allCharacters = characters{0, unicode.MaxRune}
 
 // firstCharacters returns those with which a literal, a class or a dot begins, and nil for any other expression.
 func firstCharacters(re *syntax.Regexp) characters {
 	switch re.Op {
-	case syntax.OpAnyChar:
+	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
 		return allCharacters
-	case syntax.OpAnyCharNotNL:
-		return dotOfPCRE
 	case syntax.OpCharClass:
 		return re.Rune
 	case syntax.OpLiteral:
@@ -37,18 +32,13 @@ func firstCharacters(re *syntax.Regexp) characters {
 
 // charactersOf returns those that a repetition such as "[a-z]+" is limited to. Any other expression may have all.
 func charactersOf(re *syntax.Regexp) characters {
-	switch {
-	case len(re.Sub) != 1 || !isOneCharacter(re.Sub[0]):
+	if len(re.Sub) != 1 || !isOneCharacter(re.Sub[0]) {
 		return allCharacters
-	case re.Sub[0].Op == syntax.OpAnyChar:
-		return dotOfPCRE
 	}
 	return firstCharacters(re.Sub[0])
 }
 
-func (set characters) isDot() bool {
-	return slices.Equal(set, allCharacters) || slices.Equal(set, dotOfPCRE)
-}
+func (set characters) isDot() bool { return slices.Equal(set, allCharacters) }
 
 func (set characters) has(r rune) bool { return set.within(characters{r, r}) != nil }
 

@@ -7,11 +7,7 @@ import (
 	"strings"
 )
 
-const (
-	notASCII = "[^[:ascii:]]"
-	// foldedLetters are outside ASCII, and RE2 takes them for "s" and "k" where it ignores case.
-	foldedLetters = `[\x{17F}\x{212A}]`
-)
+const notASCII = "[^[:ascii:]]"
 
 // addDoubts finds the paths for which the pattern may differ from the expression of PCRE that has these tokens.
 // spellsBytes says that some of their bytes have been spelled as characters.
@@ -21,19 +17,11 @@ func (p *Pattern) addDoubts(flags string, tokens []token, spellsBytes bool) {
 		below = "^" + Quote(p.Lead) + ".*"
 	}
 	atoms := slices.DeleteFunc(slices.Clone(tokens), func(t token) bool { return t.kind == group })
-	if hasInnerDot(tokens) {
-		p.Doubts = append(p.Doubts, below+`\n`)
-	}
-	missesFolded := false
-	if strings.Contains(flags+textOf(tokens), "(?i") && strings.ContainsAny(textOf(tokens), `sSkK[\`) {
-		p.Doubts = append(p.Doubts, foldedLetters)
-		missesFolded = slices.ContainsFunc(tokens, excludesFoldedLetter)
-	}
 	if spellsBytes {
 		p.Doubts = append(p.Doubts, below+invalidByte)
 	}
 	p.CountsBytes = countsBytes(atoms)
-	p.MayMatchLess = spellsBytes || p.CountsBytes || missesFolded
+	p.MayMatchLess = spellsBytes || p.CountsBytes
 	if p.CountsBytes {
 		p.Doubts = append(p.Doubts, below+notASCII)
 		return
@@ -48,15 +36,6 @@ func (p *Pattern) addDoubts(flags string, tokens []token, spellsBytes bool) {
 		}
 		p.Doubts = append(p.Doubts, doubt)
 	}
-}
-
-// excludesFoldedLetter reports whether a token such as [^a-z] takes the bytes of one of foldedLetters in PCRE, but not that letter in RE2.
-func excludesFoldedLetter(t token) bool {
-	if t.kind != wide {
-		return false
-	}
-	re, err := regexp.Compile("(?i)" + t.text)
-	return err != nil || !re.MatchString("\u017F") || !re.MatchString("\u212A")
 }
 
 // takingACharacter returns an expression for the matches in which a single wide token takes a character outside ASCII,
@@ -106,18 +85,6 @@ func edgeOfGroup(tokens iter.Seq2[int, token], entering string, last int) (edge,
 	return last, choice
 }
 
-// hasInnerDot reports whether it matters that PCRE's dot does not match a line break. A first or last ".*" changes nothing.
-func hasInnerDot(tokens []token) bool {
-	anything := []token{{".", wide}, {"*", quantifier}}
-	if n := len(tokens); n >= 2 && slices.Equal(tokens[n-2:], anything) {
-		tokens = tokens[:n-2]
-	}
-	if len(tokens) >= 2 && slices.Equal(tokens[:2], anything) {
-		tokens = tokens[2:]
-	}
-	return slices.Contains(tokens, anything[0])
-}
-
 // countsBytes reports whether an expression may need several bytes of one character: it has "..", ".{2}" or the like.
 func countsBytes(atoms []token) bool {
 	needsByte := false // the atom before this one takes exactly one byte, which may be outside ASCII
@@ -138,19 +105,3 @@ func countsBytes(atoms []token) bool {
 	}
 	return false
 }
-
-// Written returns the pattern for a route. In PCRE, "$" also matches before a final line break.
-func (p *Pattern) Written() string {
-	var b strings.Builder
-	source, from := p.Text(), 0
-	for i := range signs(source) {
-		if source[i] == '$' && !endsOpen.MatchString(source[max(i-8, 0):i]) {
-			b.WriteString(source[from:i] + `\n?`)
-			from = i
-		}
-	}
-	return b.String() + source[from:]
-}
-
-// endsOpen finds the end of an expression that takes a line break anyway.
-var endsOpen = regexp.MustCompile(`(^|[^\\])\.[*+]\)?$|\\n$`)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Pattern is a regular expression in RE2 that is searched in a path.
+// Pattern is a regular expression in RE2 that is searched in a path. With strict_requests, no path has a line break.
 type Pattern struct {
 	*regexp.Regexp
 	Source string
@@ -14,8 +14,8 @@ type Pattern struct {
 	Except *Pattern
 	// Unless is set for a ban on dot files with a lookahead, and matches the name that it exempts. Source spells that out.
 	Unless *Pattern
-	// Doubts are expressions for the paths that PCRE may read differently, because they have a line break or
-	// a character outside ASCII. With CountsBytes, that holds for ordinary words of other languages too.
+	// Doubts are expressions for the paths that PCRE may read differently, because they have a character outside ASCII.
+	// With CountsBytes, that holds for ordinary words of other languages too.
 	Doubts      []string
 	CountsBytes bool
 	// MayMatchLess says that PCRE may match a path in Doubts that the pattern does not match.
@@ -37,7 +37,7 @@ type Pattern struct {
 func Compile(source string) (*Pattern, error) {
 	p := &Pattern{Source: source}
 	var err error
-	if p.Regexp, err = regexp.Compile("(?s)" + p.Written()); err != nil {
+	if p.Regexp, err = regexp.Compile("(?s)" + source); err != nil {
 		return nil, err
 	}
 	if p.tree, err = syntax.Parse(source, syntax.Perl|syntax.DotNL); err != nil {

@@ -77,9 +77,6 @@ func withLookahead(flags, source string) (*Pattern, error) {
 		words.Heads = each(words.Heads, func(h *Head) { h.Text = strings.ToLower(h.Text) })
 	}
 	p, err := Compile(flags + before + "(?:" + strings.Join(notBeginning("", words.Heads), "|") + ")")
-	if err == nil && strings.Contains(inner, "$") {
-		p.Doubts = []string{`\n$`}
-	}
 	if err == nil && (before == `/\.` || before == `(^|/)\.`) && !strings.Contains(inner, ".") {
 		p.Unless = Must(flags + "/[.]" + grouped(inner))
 	}

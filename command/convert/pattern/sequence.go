@@ -12,10 +12,7 @@ func star(re *syntax.Regexp) *syntax.Regexp {
 	return &syntax.Regexp{Op: syntax.OpStar, Sub: sequence{re}}
 }
 
-var (
-	anyCharacters  = star(&syntax.Regexp{Op: syntax.OpAnyChar})
-	finalLineBreak = &syntax.Regexp{Op: syntax.OpQuest, Sub: literal("\n", 0)}
-)
+var anyCharacters = star(&syntax.Regexp{Op: syntax.OpAnyChar})
 
 func literal(text string, flags syntax.Flags) sequence {
 	if text == "" {
@@ -63,7 +60,7 @@ func isAnchored(re *syntax.Regexp) bool {
 func (s sequence) toEnd() (choices []sequence) {
 	switch rest, last := s[:len(s)-1], s[len(s)-1]; last.Op {
 	case syntax.OpEndText:
-		return []sequence{slices.Concat(rest, sequence{finalLineBreak})}
+		return []sequence{slices.Clip(rest)}
 	case syntax.OpConcat, syntax.OpCapture:
 		return slices.Concat(rest, last.Sub).toEnd()
 	case syntax.OpAlternate:

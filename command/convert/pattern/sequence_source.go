@@ -18,7 +18,7 @@ func sourcesOf(texts []sequence, allowed characters) (choices []string) {
 
 func (s sequence) source(allowed characters) (source string, ok bool) {
 	for i, re := range s {
-		if i > 0 && re.Op == syntax.OpStar && re.Equal(s[i-1]) || re == finalLineBreak && strings.HasSuffix(source, ".*") { // it adds nothing
+		if i > 0 && re.Op == syntax.OpStar && re.Equal(s[i-1]) { // it adds nothing
 			continue
 		}
 		part, ok := sourceOfPart(re, allowed)

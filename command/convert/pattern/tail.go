@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// LeadOfTail returns "/a/" for a pattern such as `^/a/(.+\.php)$`, whose first capture is all that follows a text, except for a
-// final line break. It returns "" for any other pattern. A text that ignores case is in lower case.
+// LeadOfTail returns "/a/" for a pattern such as `^/a/(.+\.php)$`, whose first capture is all that follows a text.
+// It returns "" for any other pattern. A text that ignores case is in lower case.
 func (p *Pattern) LeadOfTail() string {
 	if p == nil || p.isLoose || p.tree.Op != syntax.OpConcat || len(p.tree.Sub) < 3 {
 		return ""
@@ -32,8 +32,6 @@ func endsPath(capture *syntax.Regexp, following []*syntax.Regexp) bool {
 		return last.Op == syntax.OpEndText || isGreedyDot(last)
 	case 1:
 		return following[0].Op == syntax.OpEndText
-	case 2:
-		return following[0].String() == `\n?` && following[1].Op == syntax.OpEndText
 	}
 	return false
 }

@@ -92,6 +92,7 @@ func below(prefix string, hasScripts bool) []target {
 	if hasScripts {
 		list = append(list, target{uri: bare + "/script.php", file: true, key: true}, target{uri: bare + "/script.php/info"},
 			target{uri: bare + "/index.php/info"}, target{uri: bare + "/none.php"},
+			target{uri: bare + "/index.php.php"}, target{uri: bare + "/script.php/index.php/"}, target{uri: bare + "/script.php2x"},
 			target{uri: bare + "/static/index.html", file: true}, target{uri: bare + "/static/"})
 	}
 	return list
@@ -109,6 +110,9 @@ func crossed(samples, prefixes []string, anchored bool) (list []target) {
 			continue
 		}
 		list = append(list, around(uri)...)
+		if script, _, isScript := strings.Cut(uri, ".php"); isScript {
+			list = append(list, target{uri: script + ".php.php"}, target{uri: script + ".php/index.php/"}, target{uri: script + ".php2x"})
+		}
 		list = append(list, target{uri: "/" + sample, file: true}, target{uri: "/plain" + uri, file: true}, target{uri: strings.ToUpper(uri), file: true})
 		for _, prefix := range prefixes {
 			if !anchored {

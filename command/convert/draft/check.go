@@ -81,10 +81,13 @@ func (b *builder) repair(problems config.Problems) (changed bool) {
 		kind, rest, _ := strings.Cut(p.Option, ".")
 		name, option, _ := strings.Cut(rest, ".")
 		routes := byName[name]
-		switch kind {
-		case "route":
-		case "service":
+		switch {
+		case kind == "route":
+		case kind == "service":
 			routes, option = byService[name], "its service"
+		case name == "instance_tls":
+			changed = b.repairTLS(option, p) || changed
+			continue
 		default:
 			changed = b.repairProxy(name, p) || changed
 			continue
@@ -114,6 +117,23 @@ func (b *builder) deny(r *route, reason string) bool {
 	}
 	b.note(r, r.At, "its requests are denied, because the route would be invalid: "+reason)
 	return true
+}
+
+// repairTLS takes an option such as "shop.ca_file" out of instance_tls. What was verified stays so.
+func (b *builder) repairTLS(option string, p config.Problem) bool {
+	name, option, _ := strings.Cut(option, ".")
+	s := &b.Services[slices.IndexFunc(b.Services, func(s Service) bool { return s.Name == name })]
+	before := s.TLS
+	switch option {
+	case "ca_file":
+		s.TLS.CAFile = ""
+	case "server_name":
+		s.TLS.ServerName = ""
+	default:
+		s.TLS.CertFile, s.TLS.KeyFile = "", ""
+	}
+	b.notes = append(b.notes, Note{Place: s.At, Text: fmt.Sprintf("the handshake may fail until you set %s in instance_tls %q: it %s", option, name, p.Rule)})
+	return s.TLS != before
 }
 
 func (b *builder) repairProxy(option string, p config.Problem) bool {

@@ -30,7 +30,7 @@ type Proxy struct {
 	HTTP3         bool
 	OnlyTLS13     bool
 	Compress      bool
-	SkipVerify    bool
+	Timeouts      map[string]string
 	ProxyProtocol bool // from Trusted, which are then no trusted proxies
 	Trusted       []string
 	ClientHeader  string // in which the trusted proxies name the client
@@ -49,6 +49,14 @@ type Service struct {
 	Name      string
 	Protocol  string
 	Instances []Instance
+	TLS       TLS
+}
+
+// TLS is the block "instance_tls" of a service.
+type TLS struct {
+	ServerName, CAFile string
+	CertFile, KeyFile  string
+	SkipVerify         bool
 }
 
 // Instance is where a service listens.

@@ -60,15 +60,14 @@ func (b *builder) text() []byte {
 	}
 	atRoute := map[Note]bool{}
 	b.Proxy.hasFiles = slices.ContainsFunc(b.routes, func(r *route) bool { return r.Root != "" })
-	blocks.block("proxy", b.Proxy.write)
 	isUsed := map[string]bool{}
 	for _, r := range b.routes {
 		isUsed[r.Service] = true
 	}
-	for _, s := range b.Services {
-		if isUsed[s.Name] {
-			s.write(&blocks)
-		}
+	services := slices.DeleteFunc(slices.Clone(b.Services), func(s Service) bool { return !isUsed[s.Name] })
+	blocks.block("proxy", func(l *lines) { b.Proxy.write(l, services) })
+	for _, s := range services {
+		s.write(&blocks)
 	}
 	for _, r := range b.routes {
 		var l lines
@@ -111,7 +110,7 @@ func (l *lines) notes(notes []Note) {
 
 func (l *lines) cite(p Place) { l.comment(fmt.Sprintf("%s:%d: %.200s", p.File, p.Line, p.Source)) }
 
-func (p *Proxy) write(l *lines) {
+func (p *Proxy) write(l *lines, services []Service) {
 	l.set("http", quote(p.HTTP))
 	var secure lines
 	secure.text("https", p.HTTPS)
@@ -155,7 +154,10 @@ func (p *Proxy) write(l *lines) {
 			l.set("client_ip_recursive", "false")
 		}
 	}
-	l.flag("instance_skip_verify", p.SkipVerify)
+	for _, s := range services {
+		l.block("instance_tls "+quote(s.Name), s.TLS.write)
+	}
+	l.timeouts(p.Timeouts)
 	l.block("limits", func(l *lines) {
 		l.text("request_body", p.maxBody)
 		l.text("buffer", p.allBuffers)
@@ -165,6 +167,22 @@ func (p *Proxy) write(l *lines) {
 		l.table("response", hiding(p.response, p.hidden))
 		l.text("charset", p.charset)
 	})
+}
+
+func (l *lines) timeouts(all map[string]string) {
+	l.block("timeouts", func(l *lines) {
+		for _, name := range sortedKeys(all) {
+			l.text(name, all[name])
+		}
+	})
+}
+
+func (t TLS) write(l *lines) {
+	l.text("server_name", t.ServerName)
+	l.text("ca_file", t.CAFile)
+	l.flag("skip_verify", t.SkipVerify)
+	l.text("cert_file", t.CertFile)
+	l.text("key_file", t.KeyFile)
 }
 
 func (s *Service) write(l *lines) {
@@ -225,11 +243,7 @@ func (r *route) write(l *lines, p *Proxy) {
 			l.text("charset", r.Charset)
 		}
 	})
-	l.block("timeouts", func(l *lines) {
-		for _, name := range sortedKeys(r.Timeouts) {
-			l.text(name, r.Timeouts[name])
-		}
-	})
+	l.timeouts(r.Timeouts)
 	l.block("limits", func(l *lines) {
 		if r.MaxBody != p.maxBody && !r.refuses() {
 			l.text("request_body", cmp.Or(r.MaxBody, HighestLimit))

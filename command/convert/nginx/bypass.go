@@ -61,7 +61,8 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		}
 		hasRules := c.hasFurtherRules(r, l, a.Guards)
 		isChecked := hasRules && c.isCheckedName(r, a, b) && c.keepsRules(r, b)
-		if a.Status < 400 && (hasRules && !isChecked || !r.isIndex && l.rewritesToRules()) {
+		losesGuard := hasRules && !isChecked || !r.isIndex && (l.rewritesToRules() || l.withholds(a))
+		if a.Status < 400 && losesGuard {
 			b.lost = c.patternOf(l)
 			lost = append(lost, b)
 			continue
@@ -94,6 +95,19 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		a.Notes = append(slices.Clip(a.Notes), by.note(lines))
 	}
 	return a
+}
+
+// withholds reports whether a location keeps its paths from the application or the files of an answer. It may redirect
+// them, as to a login, or be within a login and send only files.
+//
+//	rewrite ^/v\d+/(.*)$ /$1 last; location /admin/ { return 302 /login; }
+func (l *scope) withholds(a answer) bool {
+	redirects := slices.ContainsFunc(l.script.steps, func(st *step) bool {
+		return st.d.Name == "return" && (isURL(st.d.Arg(0)) || strings.HasPrefix(st.d.Arg(0), "3")) || st.d.Name == "rewrite" && st.redirectStatus() != 0
+	})
+	hasLogin := l.isOn("auth_basic") || l.isOn("auth_request")
+	onlySendsFiles := l.handler == nil && !l.fallsBack()
+	return a.Status == 0 && redirects || a.Service != "" && len(a.files) == 0 && hasLogin && onlySendsFiles
 }
 
 // missedBy is what the locations share that one message names.

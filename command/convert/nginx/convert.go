@@ -30,8 +30,8 @@ type converter struct {
 	upstreams   map[string]*directive // by name
 	maps        map[string]*mapping   // by the variable that they define
 	rates       map[string]*directive // limit_req_zone by its name
-	services    map[string]service    // by protocol and address
-	names       draft.Names           // of services
+	services    map[destination]service
+	names       draft.Names // of services
 	patterns    map[string]*pattern.Pattern
 	origins     map[[4]string]*pattern.Pattern // see originsOf
 	rawForms    map[test][]*pattern.Pattern
@@ -42,13 +42,13 @@ type converter struct {
 	isUsed      map[string]bool         // variables that are no flags
 	definedBy   map[string]string       // the directive other than set that defines a variable, such as map or geo
 	literals    map[string][]string     // see findLiterals
+	timeouts    []*directive            // see readTimeout
 	rateUsers   map[string]rateUser     // the first route that counts for each zone of limit_req
 
 	wellKnownDirs     map[string][]string // see addWellKnownScripts
 	isUnderscoreAName bool                // see hasUnderscoreApart
 
 	isBare     bool       // the file has locations without a server
-	verifies   bool       // some upstream's certificate is verified
 	hasLogin   bool       // some route has a login, and the note about it is written
 	forwarding *directive // the first that passes a forwarding header on
 	lostRealIP *directive // clients' addresses differ because of it
@@ -66,7 +66,7 @@ type converter struct {
 func Convert(file *nginxconf.Config) (draft.Result, error) {
 	c := &converter{
 		file: file, out: draft.Config{From: file.Name}, named: map[string]bool{}, upstreams: map[string]*directive{}, maps: map[string]*mapping{},
-		rates: map[string]*directive{}, services: map[string]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
+		rates: map[string]*directive{}, services: map[destination]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
 		literals: map[string][]string{}, origins: map[[4]string]*pattern.Pattern{}, wellKnownDirs: map[string][]string{},
 		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, dirs: map[string]tree{},
 		scriptNotes: map[*scope][]draft.Note{}, spellings: map[string]string{}, definedBy: map[string]string{}, rateUsers: map[string]rateUser{},
@@ -80,12 +80,12 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 		for _, s := range c.servers {
 			c.settleLoosened(s)
 		}
+		c.addTimeouts()
 		c.addSites(c.chooseListeners())
 	}
 	if c.err != nil {
 		return draft.Result{}, c.err
 	}
-	c.out.Proxy.SkipVerify = c.out.Proxy.SkipVerify && !c.verifies
 	return draft.Write(&c.out)
 }
 
@@ -105,6 +105,8 @@ func (c *converter) httpBlock() []*directive {
 				c.fail(d, "%s is not allowed outside of http", d.Name)
 			} else if r.effect != harmless {
 				c.report(d, strings.TrimSuffix(r.differs, ", and may have rules that reject requests"))
+			} else {
+				c.noteTuning(d)
 			}
 		}
 		return inner

@@ -11,7 +11,7 @@ type effect int
 
 const (
 	kept     effect = iota // translated; its code reports the forms that it cannot keep
-	harmless               // tuning, logs and the like
+	harmless               // tuning, logs and the like; a timeout or a limit gets a note
 	lost                   // reported
 	handler                // reported; it answers the requests of its location, which get 501
 	guard                  // reported; it may reject requests, so all are denied
@@ -25,28 +25,40 @@ type row struct {
 }
 
 var table = []row{
-	{effect: kept, names: `add_header alias allow auth_basic auth_basic_user_file auth_request break client_max_body_size default_type deny error_page
+	{effect: kept, names: `add_header alias allow auth_basic auth_basic_user_file auth_request break client_body_timeout client_header_timeout client_max_body_size default_type deny error_page
 		expires fastcgi_hide_header fastcgi_index fastcgi_intercept_errors fastcgi_param fastcgi_pass fastcgi_pass_header fastcgi_read_timeout fastcgi_send_timeout
-		fastcgi_split_path_info geo gzip if index internal limit_except limit_req limit_req_status limit_req_zone limit_req_dry_run listen location map
-		proxy_hide_header proxy_intercept_errors proxy_pass proxy_pass_header proxy_read_timeout proxy_redirect proxy_request_buffering proxy_send_timeout proxy_set_header proxy_ssl_verify
-		real_ip_header real_ip_recursive return rewrite root satisfy server server_name set set_real_ip_from ssl ssl_certificate ssl_certificate_key ssl_protocols try_files underscores_in_headers upstream`},
+		fastcgi_split_path_info geo gzip if index internal keepalive_timeout limit_except limit_req limit_req_status limit_req_zone limit_req_dry_run listen location map
+		proxy_hide_header proxy_intercept_errors proxy_pass proxy_pass_header proxy_read_timeout proxy_redirect proxy_request_buffering proxy_send_timeout proxy_set_header
+		proxy_ssl_certificate proxy_ssl_certificate_key proxy_ssl_name proxy_ssl_server_name proxy_ssl_trusted_certificate proxy_ssl_verify
+		real_ip_header real_ip_recursive return rewrite root satisfy send_timeout server server_name set set_real_ip_from ssl ssl_certificate ssl_certificate_key ssl_protocols try_files underscores_in_headers upstream`},
 
 	{effect: harmless, names: `daemon debug_points env error_log events load_module lock_file master_process pcre_jit pid ssl_engine thread_pool
 		timer_resolution user worker_* working_directory`},
 	{effect: harmless, names: `access_log log_format log_not_found log_subrequest open_log_file_cache rewrite_log uninitialized_variable_warn
 		limit_req_log_level limit_conn_log_level server_tokens`},
-	{effect: harmless, names: `absolute_redirect aio* auth_delay chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* http2* http3*
-		if_modified_since ignore_invalid_headers keepalive_* large_client_header_buffers lingering_* map_hash_* max_ranges msie_* open_file_cache*
+	{effect: harmless, names: `absolute_redirect aio* chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* http2* http3*
+		if_modified_since ignore_invalid_headers keepalive_disable lingering_close map_hash_* msie_* open_file_cache*
 		output_buffers port_in_redirect postpone_output quic_* read_ahead recursive_error_pages request_pool_size
-		reset_timedout_connection resolver* send_lowat send_timeout sendfile* server_names_hash_* tcp_* types_hash_* variables_hash_*`},
+		reset_timedout_connection resolver* send_lowat sendfile* server_names_hash_* tcp_* types_hash_* variables_hash_*`},
 	{effect: harmless, names: "brotli* charset_map gunzip* gzip_* zstd*"},
 	{effect: harmless, names: `ssl_buffer_size ssl_ciphers ssl_client_certificate ssl_conf_command ssl_crl ssl_dhparam ssl_early_data ssl_ecdh_curve
-		ssl_password_file ssl_prefer_server_ciphers ssl_session_* ssl_stapling* ssl_trusted_certificate ssl_verify_depth`},
-	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_connect_timeout proxy_headers_hash_* proxy_http_version
-		proxy_ignore_* proxy_max_temp_file_size proxy_next_upstream* proxy_socket_keepalive
-		proxy_ssl_ciphers proxy_ssl_protocols proxy_ssl_server_name proxy_ssl_session_reuse proxy_ssl_verify_depth proxy_temp_*`},
-	{effect: harmless, names: `fastcgi_buffer* fastcgi_busy_buffers_size fastcgi_connect_timeout fastcgi_ignore_* fastcgi_keep_conn
-		fastcgi_max_temp_file_size fastcgi_next_upstream* fastcgi_socket_keepalive fastcgi_temp_*`},
+		ssl_password_file ssl_prefer_server_ciphers ssl_session_* ssl_stapling* ssl_trusted_certificate`},
+	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_headers_hash_* proxy_http_version
+		proxy_ignore_* proxy_next_upstream* proxy_socket_keepalive
+		proxy_ssl_ciphers proxy_ssl_protocols proxy_ssl_session_reuse proxy_temp_*`},
+	{effect: harmless, names: `fastcgi_buffer* fastcgi_busy_buffers_size fastcgi_ignore_* fastcgi_keep_conn
+		fastcgi_next_upstream* fastcgi_socket_keepalive fastcgi_temp_*`},
+	{harmless, "proxy_connect_timeout fastcgi_connect_timeout", "Rondel waits 1s for a connection, and then tries another instance: set timeouts.connect in the route if it needs longer", ""},
+	{harmless, "proxy_next_upstream_timeout proxy_next_upstream_tries fastcgi_next_upstream_timeout fastcgi_next_upstream_tries", "Rondel has its own limit of retries: see retry in a route", ""},
+	{harmless, "client_header_buffer_size large_client_header_buffers http2_max_field_size http2_max_header_size", "all headers of a request may have 64KiB: see limits.request_head", ""},
+	{harmless, "proxy_buffer_size fastcgi_buffer_size", "all headers of a response may have 256KiB: see limits.response_head", ""},
+	{harmless, "proxy_max_temp_file_size fastcgi_max_temp_file_size", "a route's buffer decides how much of a response is kept on disk", ""},
+	{harmless, "http2_max_concurrent_streams http3_max_concurrent_streams", "a connection may have 100 requests at once: see max_streams", ""},
+	{harmless, "http2_idle_timeout http2_recv_timeout", "timeouts.idle and timeouts.header also hold for HTTP/2", ""},
+	{harmless, "worker_connections worker_rlimit_nofile", "the number of connections follows from ulimit -Hn and the memory: see limits.connections", ""},
+	{harmless, "worker_shutdown_timeout", "running requests have 30s to end at a stop: see timeouts.drain", ""},
+	{harmless, `auth_delay http2_max_requests keepalive_min_timeout keepalive_requests keepalive_time lingering_time lingering_timeout max_ranges
+		proxy_ssl_verify_depth resolver_timeout ssl_session_timeout ssl_verify_depth`, "Rondel has no option for this timeout or limit", ""},
 	// These only adjust a directive that is reported, or define a variable that is reported where it is used.
 	{effect: harmless, names: `autoindex_* dav_access fastcgi_cache_* fastcgi_no_cache geoip* grpc_* limit_conn_* limit_rate_after lua_* memcached_* proxy_cache_*
 		proxy_no_cache scgi_* split_clients ssi_* sub_filter_* uwsgi_* valid_referers referer_hash_*`},
@@ -60,10 +72,8 @@ var table = []row{
 	{lost, "proxy_cookie_domain proxy_cookie_path proxy_cookie_flags", "the application's cookies stay as they are; headers.cookies can add attributes", "off"},
 	{lost, "proxy_method proxy_set_body", "the application gets the client's method and body", ""},
 	{lost, "proxy_pass_request_body proxy_pass_request_headers fastcgi_pass_request_body fastcgi_pass_request_headers", "the application gets the client's headers and body", "on"},
-	{lost, "proxy_ssl_certificate proxy_ssl_certificate_key", "set cert_file and key_file in an instance_tls block of proxy, with the name of the service", ""},
-	{lost, "proxy_ssl_name proxy_ssl_trusted_certificate", "set server_name and ca_file in an instance_tls block of proxy, with the name of the service", ""},
 	{lost, "more_set_headers more_clear_headers more_set_input_headers add_trailer", "the header is not changed; see the block headers", ""},
-	{lost, "auth_request_set", "the variable has no value; forward_auth.headers passes headers on to the application", ""},
+	{lost, "auth_request_set", "the variable has no value; forward_auth.headers passes the login server's headers on to the application, under their own names", ""},
 	{lost, "merge_slashes", "routes read several slashes as one", "on"},
 	{lost, "server_name_in_redirect", "redirects keep the request's host", "off"},
 	{lost, "charset source_charset", "files are declared as UTF-8 unless they are HTML, and no text is recoded: headers.charset declares the text that has no charset", "off"},

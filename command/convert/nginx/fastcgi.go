@@ -37,6 +37,21 @@ func (s *scope) param(name string) *directive {
 	return nil
 }
 
+// paramFor is param for a request. It passes over a line with if_not_empty that adds nothing to the one before it.
+func (c *converter) paramFor(r request, name string) (found *directive) {
+	value := ""
+	for _, d := range r.scope.all("fastcgi_param") {
+		if d.Arg(0) != name {
+			continue
+		}
+		own := r.settled(c.expand(r, d.Arg(1)))
+		if isSkipped := d.Arg(2) == "if_not_empty" && found != nil && (own == "" || own == value); !isSkipped {
+			found, value = d, own
+		}
+	}
+	return found
+}
+
 // runScripts answers with the first script that exists of those that try_files names, or with the request's own.
 func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, names []string) answer {
 	filename := r.scope.param("SCRIPT_FILENAME")
@@ -51,7 +66,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 		r = r.with(note(r.cause, twoSlashes+removeSlash))
 	}
 	a := c.begin(c.checkScriptDirectories(r), guards)
-	if !c.addService(&a, pass, c.expand(r, pass.Arg(0)), "fastcgi") {
+	if !c.addService(&a, pass, destination{address: c.expand(r, pass.Arg(0)), protocol: "fastcgi"}) {
 		return r.unable(pass, "a service needs a fixed address and port, or a socket: write one service and route for each")
 	}
 	if names == nil {
@@ -226,7 +241,7 @@ func (c *converter) addParams(r request, a *answer) {
 		value := r.settled(c.expand(r, arg))
 		written, canBeWritten := c.withPlaceholders(r, value)
 		switch header, isHeader := strings.CutPrefix(strings.ToLower(name), "http_"); {
-		case name == "SCRIPT_FILENAME", name == "SCRIPT_NAME", d != r.scope.param(name): // see addScript
+		case name == "SCRIPT_FILENAME", name == "SCRIPT_NAME", d != c.paramFor(r, name): // see addScript
 		case slices.Contains(ownParams, name+"="+d.Arg(1)):
 		case name == "PATH_INFO" && strings.Contains(arg, "$") && (value == "" || value == unknown("fastcgi_path_info")): // by a variable that set has filled
 		case name == "SERVER_NAME" && value == unknown("server_name"): // scripts get the request's host

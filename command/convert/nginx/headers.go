@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/rondel-project/rondel/agent/proxy/header"
 )
 
 // fixedHeaders frame a message or belong to a connection, so the proxy writes them itself.
@@ -107,8 +109,10 @@ func (c *converter) addHeaders(r request, a *answer) {
 				a.Notes = append(a.Notes, remark(d, "the application's header of this name is removed even where this value is empty"))
 			}
 		}
-		if name == "Cache-Control" && d.Arg(2) == "always" && !strings.Contains(value, "no-store") {
-			a.Notes = append(a.Notes, remark(d, "an error keeps its own Cache-Control, so that no cache stores it"))
+		if d.Arg(2) == "always" && value != "" && header.AllowsCaching(name, value) {
+			n := note(d, "an error keeps its own "+name+", so that no cache stores it")
+			n.Minor = name == "Cache-Control" // the manual says that for every site
+			a.Notes = append(a.Notes, n)
 		}
 	}
 	if a.Text != nil && a.headers["Content-Type"] == "" {

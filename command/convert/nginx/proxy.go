@@ -74,12 +74,12 @@ func (c *converter) forwardPath(r, located request, guards draft.Guards, pass *d
 		r = r.with(note(d[0], "every request reaches the application, whether its file exists or not: add files to the route if that matters"))
 	}
 	a := c.begin(r, guards)
-	protocol := map[string]string{"http": "", "https": "https"}
-	if _, known := protocol[scheme]; !known || !c.addService(&a, pass, address, protocol[scheme]) {
-		return r.unable(pass, "a service needs http or https, and a fixed address or socket: write one service and route for each")
-	}
+	to := destination{address: address}
 	if scheme == "https" {
-		c.out.Proxy.SkipVerify, c.verifies = true, c.verifies || r.scope.isOn("proxy_ssl_verify")
+		to.protocol, to.tls = scheme, c.tlsOf(r, &a, address)
+	}
+	if scheme != "http" && scheme != "https" || !c.addService(&a, pass, to) {
+		return r.unable(pass, "a service needs http or https, and a fixed address or socket: write one service and route for each")
 	}
 	switch {
 	case r.uri == vPath && r.query == vQuery:
@@ -185,7 +185,7 @@ func (c *converter) addForwarding(r request, a *answer, module string) {
 	a.Timeouts = map[string]string{}
 	for option, name := range map[string]string{"response": "_read_timeout", "send": "_send_timeout"} {
 		if wait, ok := parseDuration(r.scope.last(module + name).Arg(0)); ok && wait > 0 && wait != time.Minute {
-			if a.Timeouts[option] = formatDuration(min(wait, 720*time.Hour)); option == "response" && wait > time.Hour {
+			if a.Timeouts[option] = formatDuration(min(wait, longestTimeout)); option == "response" && wait > time.Hour {
 				a.Timeouts["tunnel"] = a.Timeouts[option]
 			}
 		}

@@ -71,7 +71,9 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 		}
 		s.own[name] = append(s.own[name], d)
 		switch {
-		case r.effect == harmless, r.unless != "" && d.Arg(0) == r.unless:
+		case r.effect == harmless:
+			c.noteTuning(d)
+		case r.unless != "" && d.Arg(0) == r.unless:
 		case d.Name == "proxy_pass_request_body" && slices.ContainsFunc(block.Block, func(d *directive) bool { return d.Name == "internal" }): // of auth_request
 		case strings.HasSuffix(d.Name, "charset") && isUTF8(d.Arg(0)):
 		case d.Name == "types" && (isStockTable(d) || block.Name == "location"): // see readTypes
@@ -124,6 +126,8 @@ func (c *converter) readKept(s *scope, d *directive) {
 		if _, ok := formatSize(d.Arg(0)); !ok {
 			s.addNote(c, note(d, "bodies get the default limit of 1MiB: this is no size"))
 		}
+	case "client_body_timeout", "client_header_timeout", "keepalive_timeout", "send_timeout":
+		c.readTimeout(d)
 	case "gzip":
 		if d.Arg(0) == "on" && !c.out.Proxy.Compress {
 			c.out.Proxy.Compress = true

@@ -140,6 +140,7 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		name, value := nameOf(st.d.Arg(0)), c.expand(r, st.d.Arg(1))
 		switch name {
 		case "args":
+			r = c.checkQuery(r, st.d, value)
 			r.query, r.cause = value, st.d
 			return next(r)
 		case "limit_rate":

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,19 +16,26 @@ import (
 // service is what routes to an upstream need to know. Without a name, it has no usable server.
 type service struct{ name, balance, hashOn string }
 
+// destination is what the routes of one service have in common.
+type destination struct {
+	address, protocol string
+	tls               draft.TLS
+}
+
 // addService lets an answer go to an upstream or an address. It reports whether that is possible.
-func (c *converter) addService(a *answer, pass *directive, address, protocol string) bool {
-	s, known := c.services[protocol+" "+address]
+func (c *converter) addService(a *answer, pass *directive, to destination) bool {
+	s, known := c.services[to]
 	if !known {
-		s = c.newService(pass, address, protocol)
-		c.services[protocol+" "+address] = s
+		s = c.newService(pass, to)
+		c.services[to] = s
 	}
 	a.Service, a.Balance, a.HashOn = s.name, s.balance, s.hashOn
 	return s.name != ""
 }
 
-func (c *converter) newService(pass *directive, address, protocol string) (s service) {
-	out, hint := draft.Service{At: place(pass), Protocol: protocol}, address
+func (c *converter) newService(pass *directive, to destination) (s service) {
+	address, protocol := to.address, to.protocol
+	out, hint := draft.Service{At: place(pass), Protocol: protocol, TLS: to.tls}, address
 	if up := c.upstreams[strings.ToLower(address)]; up != nil {
 		s, out.Instances = c.readUpstream(up)
 	} else if in, ok := parseInstance(address, map[string]int{"": 80, "https": 443}[protocol]); ok {
@@ -64,6 +72,8 @@ func parseInstance(address string, defaultPort int) (in draft.Instance, ok bool)
 	return in, in.Port > 0 && in.Port < 1<<16 && (err == nil || isHost(strings.TrimSuffix(host, ".")))
 }
 
+var limitsFailures = regexp.MustCompile(`^(max_fails|fail_timeout|slow_start)=`)
+
 func (c *converter) readUpstream(up *directive) (s service, instances []draft.Instance) {
 	weighted := false
 	for _, d := range up.Block {
@@ -72,6 +82,9 @@ func (c *converter) readUpstream(up *directive) (s service, instances []draft.In
 			in, ok := parseInstance(d.Arg(0), 80)
 			if !ok {
 				c.report(d, "the server is left out: this is no address")
+			}
+			if slices.ContainsFunc(d.Args, limitsFailures.MatchString) {
+				c.out.Notes = append(c.out.Notes, remark(d, "health checks and the route's outlier decide when an instance gets no requests, instead of max_fails, fail_timeout and slow_start"))
 			}
 			if _, isDown := d.Option("down"); ok && !isDown {
 				weight, _ := d.Option("weight")
@@ -95,7 +108,11 @@ func (c *converter) readUpstream(up *directive) (s service, instances []draft.In
 			} else {
 				s.balance = "hash"
 			}
-		case "zone", "keepalive", "keepalive_requests", "keepalive_time", "keepalive_timeout", "resolver", "resolver_timeout", "ntlm":
+		case "keepalive", "keepalive_requests", "keepalive_time", "keepalive_timeout":
+			c.out.Notes = append(c.out.Notes, remark(d, "Rondel keeps up to 256 idle connections to an instance, for 30s: see limits.idle_per_instance and timeouts.instance_idle"))
+		case "resolver_timeout":
+			c.noteTuning(d)
+		case "zone", "resolver", "ntlm":
 		default:
 			c.report(d, "the directive is left out, so the service may have other instances or choose differently")
 		}

@@ -85,6 +85,9 @@ func (c *converter) lacks(d *directive, template string) string {
 	if name == repeatedCapture {
 		return "nginx may leave a group empty that repeats an optional part, as in (.*)+: write it without the repetition"
 	}
+	if name == "remote_user" {
+		return "Rondel passes the name of a user who has logged in only as Remote-User: let the application read that header"
+	}
 	if name == "server_name" {
 		return "the server's name is in another file: write it here, or convert the whole server"
 	}

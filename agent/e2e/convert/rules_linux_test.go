@@ -171,12 +171,15 @@ func isOdd(uri string) bool {
 	return strings.ContainsFunc(uri, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-var parameters = regexp.MustCompile(`;[^/]*`)
+var (
+	parameters      = regexp.MustCompile(`;[^/]*`)
+	frontController = regexp.MustCompile(`^/(index|app)(_dev)?\.php`)
+)
 
 // aliases returns the other names that the manual's page on access rules gives a path.
 func aliases(uri string, files tree) []string {
 	list := []string{uri, withoutPathInfo(uri), parameters.ReplaceAllString(uri, ""), strings.ReplaceAll(uri, `\`, "/")}
-	if rest, ok := strings.CutPrefix(uri, "/index.php"); ok && rest != "" {
+	if rest := frontController.ReplaceAllString(uri, ""); rest != uri && rest != "" {
 		list = append(list, "/"+strings.TrimPrefix(rest, "/"))
 	}
 	if dir := strings.TrimSuffix(uri, "/"); dir != uri || files.look(uri).dirWithIndex {

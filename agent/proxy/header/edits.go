@@ -30,7 +30,7 @@ func NewRules(blocks ...*route.Headers) Rules {
 	locations := Locations{}
 	for _, b := range blocks {
 		forErrors := maps.Clone(b.Response)
-		maps.DeleteFunc(forErrors, AllowsCaching)
+		maps.DeleteFunc(forErrors, allowsCaching)
 		request, response, failure = append(request, b.Request), append(response, b.Response), append(failure, forErrors)
 		cookies, charset = b.Cookies+";"+cookies, cmp.Or(b.Charset, charset)
 		maps.Copy(locations, b.Locations)
@@ -46,8 +46,8 @@ func (r *Rules) ForStatus(status int) *Edits {
 	return r.Response
 }
 
-// AllowsCaching reports whether setting or removing a header may let a browser or a CDN store a response.
-func AllowsCaching(name, value string) bool {
+// allowsCaching reports whether setting or removing a header may let a browser or a CDN store a response.
+func allowsCaching(name, value string) bool {
 	name = strings.ToLower(name)
 	concernsCaches := strings.HasSuffix(name, "cache-control") || slices.Contains([]string{"expires", "surrogate-control", "x-accel-expires"}, name)
 	return concernsCaches && !strings.Contains(strings.ToLower(value), "no-store")

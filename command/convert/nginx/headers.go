@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-
-	"github.com/rondel-project/rondel/agent/proxy/header"
 )
 
 // fixedHeaders frame a message or belong to a connection, so the proxy writes them itself.
@@ -76,6 +74,9 @@ func headerName(headers map[string]string, name string) string {
 	return name
 }
 
+// concernsCaches finds the headers that a route cannot give to an error, unless they forbid storing it.
+var concernsCaches = regexp.MustCompile(`(?i)cache-control$|^(expires|surrogate-control|x-accel-expires)$`)
+
 var lineBreak = regexp.MustCompile(`\s*[\n\t]\s*`)
 
 // addHeaders adds the response headers of add_header, expires and default_type.
@@ -109,7 +110,7 @@ func (c *converter) addHeaders(r request, a *answer) {
 				a.Notes = append(a.Notes, remark(d, "the application's header of this name is removed even where this value is empty"))
 			}
 		}
-		if d.Arg(2) == "always" && value != "" && header.AllowsCaching(name, value) {
+		if d.Arg(2) == "always" && value != "" && concernsCaches.MatchString(name) && !strings.Contains(strings.ToLower(value), "no-store") {
 			n := note(d, "an error keeps its own "+name+", so that no cache stores it")
 			n.Minor = name == "Cache-Control" // the manual says that for every site
 			a.Notes = append(a.Notes, n)

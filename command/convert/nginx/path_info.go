@@ -122,6 +122,8 @@ func (c *converter) checkSplit(r request) []draft.Note {
 	switch d := r.scope.last("fastcgi_split_path_info"); {
 	case c.splitsElsewhere(r.scope, c.presentPaths(r)):
 		return []draft.Note{note(d, `PATH_INFO is what follows the script's name, although this line divides the path elsewhere: write ^(.+?\.php)(/.*)$ if that is meant`)}
+	case d != nil && strings.HasPrefix(r.scope.last("fastcgi_index").Arg(0), "/") && c.Overlap(append(c.presentPaths(r), withPathInfo)...):
+		return []draft.Note{note(r.scope.last("fastcgi_index"), "a path such as /a.php/ gets the PATH_INFO /, where nginx appends this name: remove its first slash")}
 	case d == nil, isFixed(r.uri), !c.Overlap(r.pattern, c.compiled(`\.php[^/.]+$`)):
 	case splitOf(d).Matches("/a.phpb") && !c.Covers(scriptPath, r.pattern): // the first case has taken a line without a pattern
 		return []draft.Note{note(d, "PATH_INFO begins only at a slash after the script's name: check that no link continues a name such as index.php without one")}

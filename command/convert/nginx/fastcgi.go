@@ -62,7 +62,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	if strings.Contains(filename.Arg(1), "$request_filename") {
 		r, _ = c.fileOf(r)
 	}
-	if strings.Contains(r.uri, "//") {
+	if strings.Contains(r.uri, "//") || c.hasSlashTwiceAtVariable(r, r.uri) {
 		r = r.with(note(r.cause, twoSlashes+removeSlash))
 	}
 	a := c.begin(c.checkScriptDirectories(r), guards)

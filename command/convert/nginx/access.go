@@ -48,10 +48,10 @@ func (s *scope) refusesAll() bool {
 	return len(block) > 0 && !slices.ContainsFunc(block, isOther) && s.last("satisfy").Arg(0) != "any"
 }
 
-// restricts reports whether a location may reject a request that has passed these guards.
-func (c *converter) restricts(r request, l *scope, passed draft.Guards) bool {
+// hasStricterRules reports whether a location may reject a request that has passed these guards.
+func hasStricterRules(r request, l *scope, passed draft.Guards) bool {
 	r.scope = l
-	own := c.accessOf(r)
+	own := accessOf(r)
 	isRejection := func(st *step) bool { return mayReject([]*directive{st.d}) }
 	return own.lost != nil || own.closed || !passed.Include(own.Guards) || l.limit != nil || l != r.server.scope && slices.ContainsFunc(l.script.steps, isRejection)
 }
@@ -84,7 +84,7 @@ func whyLost(d *directive) string {
 }
 
 // accessOf returns the address rules and logins in force.
-func (c *converter) accessOf(r request) (g access) {
+func accessOf(r request) (g access) {
 	s := r.scope
 	if d := s.lostGuard(r.listener.scheme()); d != nil {
 		return lostAccess(d, whyLost(d))
@@ -93,21 +93,21 @@ func (c *converter) accessOf(r request) (g access) {
 	if bad != nil {
 		return lostAccess(bad, "this is no plain address or network, or the rules are too many: write allow and deny by hand")
 	}
-	if reason := c.whyOtherClient(r.server); reason != "" && len(rules.allow)+len(rules.deny) > 0 {
+	if reason := r.site.whyOtherClient(r.server); reason != "" && len(rules.allow)+len(rules.deny) > 0 {
 		return lostAccess(s.last("allow"), reason)
 	}
 	rules = r.fitFamilies(rules)
 	if file := s.last("auth_basic_user_file"); file != nil && s.isOn("auth_basic") {
-		realm, name := c.expand(r, s.last("auth_basic").Arg(0)), c.expand(r, file.Arg(0))
+		realm, name := r.expand(s.last("auth_basic").Arg(0)), r.expand(file.Arg(0))
 		if !isFixed(realm + name) {
-			return lostAccess(s.last("auth_basic"), c.lacks(s.last("auth_basic"), realm+name))
+			return lostAccess(s.last("auth_basic"), r.site.lacks(s.last("auth_basic"), realm+name))
 		}
 		if realm != "off" {
-			g.Login = draft.Login{File: c.inDir(name), Realm: strings.NewReplacer(`"`, "'", `\`, "/").Replace(realm)}
+			g.Login = draft.Login{File: r.site.inDir(name), Realm: strings.NewReplacer(`"`, "'", `\`, "/").Replace(realm)}
 		}
 	}
 	if s.isOn("auth_request") {
-		if reason := c.authRequest(r, &g.Login); reason != "" {
+		if reason := authRequest(r, &g.Login); reason != "" {
 			return lostAccess(s.last("auth_request"), reason)
 		}
 	}
@@ -130,7 +130,7 @@ func (c *converter) accessOf(r request) (g access) {
 const loginNote = "after a login Rondel sets headers such as Remote-User, and removes those that a client has sent; files get Cache-Control: private"
 
 // noteLogin says once what a login adds to requests and responses.
-func (c *converter) noteLogin(s *scope) {
+func (c *conversion) noteLogin(s *scope) {
 	if c.hasLogin {
 		return
 	}
@@ -139,7 +139,7 @@ func (c *converter) noteLogin(s *scope) {
 	if s.isOn("auth_request") {
 		d = s.last("auth_request")
 	}
-	c.out.Notes = append(c.out.Notes, remark(d, loginNote))
+	c.log.Remark(d, loginNote)
 }
 
 // rateUser stands for the routes that count one client's requests together: those of a location, or of one of its conditions.
@@ -149,13 +149,13 @@ type rateUser struct {
 }
 
 // addRate adds limit_req. One that cannot be kept is only reported.
-func (c *converter) addRate(r request, a *answer) {
+func addRate(r request, a *answer) {
 	if r.scope.isOn("limit_req_dry_run") {
 		return
 	}
 	for _, d := range r.scope.all("limit_req") {
 		name, _ := d.Option("zone")
-		zone, rate := c.rates[name], ""
+		zone, rate := r.site.rates[name], ""
 		if zone != nil {
 			rate, _ = zone.Option("rate")
 		}
@@ -163,7 +163,7 @@ func (c *converter) addRate(r request, a *answer) {
 		requests, _ := strconv.Atoi(number)
 		extra, _ := d.Option("burst")
 		burst, _ := strconv.Atoi(extra)
-		key := c.expand(r, zone.Arg(0))
+		key := r.expand(zone.Arg(0))
 		if zone != nil && key == "" { // nginx does not count these requests
 			continue
 		}
@@ -175,17 +175,17 @@ func (c *converter) addRate(r request, a *answer) {
 			a.Rate.Per = "1m"
 		}
 		user := rateUser{location: r.scope.location()}
-		if c.maps[nameOf(zone.Arg(0))] != nil { // otherwise the route without a condition counts for all
+		if r.site.maps[nameOf(zone.Arg(0))] != nil { // otherwise the route without a condition counts for all
 			user.when = draft.Key(r.when.With(draft.Client, nil))
 		}
 		if _, atOnce := d.Option("nodelay"); burst > 0 && !atOnce {
 			a.Notes = append(a.Notes, note(d, "a burst passes at once instead of being delayed, each route counts for itself, and further requests get 429: check that the application can take a whole burst, and that no client relies on 503"))
 		} else if r.scope.last("limit_req_status").Arg(0) != "429" {
 			a.Notes = append(a.Notes, note(d, "requests above the limit get 429 instead of 503, and each route counts for itself: check that no client or monitor relies on 503"))
-		} else if first, isUsed := c.rateUsers[name]; isUsed && first != user {
+		} else if first, isUsed := r.conv.rateUsers[name]; isUsed && first != user {
 			a.Notes = append(a.Notes, note(d, "each route counts for itself, where nginx counts once for all locations and conditions: lower the limits if their sum matters"))
 		} else {
-			c.rateUsers[name] = user
+			r.conv.rateUsers[name] = user
 			a.Notes = append(a.Notes, remark(d, "each route counts for itself"))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // authRequest adds the URL that auth_request asks and its headers to a login, or returns why forward_auth would ask something else.
-func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
+func authRequest(r request, login *draft.Login) (reason string) {
 	const byHand = ": write forward_auth by hand"
 	path := r.scope.last("auth_request").Arg(0)
 	l, regexes := r.server.descend(path, true)
@@ -19,9 +19,9 @@ func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
 		return "forward_auth needs a location with a path and nothing but proxy_pass" + byHand
 	}
 	// The server's own if and rewrite also run for the subrequest, which has another path and no query.
-	l.entered, r.scope = true, r.server.scope
+	r.found.entered[l], r.scope = true, r.server.scope
 	passed := map[string]bool{} // the conditions under which they have already answered the request itself
-	for _, a := range c.run(r, r.server.script.general, func(request) []answer { return nil }) {
+	for _, a := range runSteps(r, r.server.script.general, func(request) []answer { return nil }) {
 		passed[draft.Key(a.When)] = passed[draft.Key(a.When)] || a.Pattern == r.pattern && draft.Key(a.When) != draft.Key(r.when)
 	}
 	r.uri, r.query = path, ""
@@ -30,16 +30,16 @@ func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
 		arrivals = append(arrivals, r)
 		return nil
 	}
-	for _, a := range c.run(r, r.server.script.general, arrive) {
+	for _, a := range runSteps(r, r.server.script.general, arrive) {
 		if !passed[draft.Key(a.When)] {
 			return "the server's own if or rewrite answers this subrequest" + byHand
 		}
 	}
 	if l.maxBody().isBelow(r.maxBody) {
-		c.report(l.d, "a request with a body above "+string(l.maxBody())+" passes, where nginx fails with 500: raise client_max_body_size in this location, or lower request_body in the routes with the login")
+		r.conv.log.Report(l.d, "a request with a body above "+string(l.maxBody())+" passes, where nginx fails with 500: raise client_max_body_size in this location, or lower request_body in the routes with the login")
 	}
 	scheme, address, uri := cutURL(last.handler.Arg(0))
-	if up := c.upstreams[address]; up != nil {
+	if up := r.site.upstreams[address]; up != nil {
 		address = ""
 		if servers := slices.DeleteFunc(slices.Clone(up.Block), func(d *directive) bool { return d.Name != "server" }); len(servers) == 1 {
 			address = servers[0].Arg(0)
@@ -54,7 +54,7 @@ func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
 	login.URL = scheme + "://" + address + path
 	for i, sub := range arrivals {
 		sub.scope = last
-		headers, reason := c.authHeaders(sub.set("proxy_host", hostOf(scheme, address)))
+		headers, reason := authHeaders(sub.set("proxy_host", hostOf(scheme, address)))
 		switch {
 		case reason != "":
 			return reason
@@ -100,20 +100,20 @@ var sentToAuth = map[string][]string{
 }
 
 // authHeaders returns draft.Login.Headers, or why forward_auth cannot send them.
-func (c *converter) authHeaders(r request) (lines, reason string) {
+func authHeaders(r request) (lines, reason string) {
 	headers := map[string]string{}
 	for _, d := range r.scope.all("proxy_set_header") {
-		name, value := headerName(headers, d.Arg(0)), c.expand(r, d.Arg(1))
+		name, value := headerName(headers, d.Arg(0)), r.expand(d.Arg(1))
 		lower := strings.ToLower(name)
-		written, ok := c.withPlaceholders(r, value)
+		written, ok := r.withPlaceholders(value)
 		_, isRepeated := headers[name]
 		switch {
-		case namesClient.MatchString(value) && c.whyOtherClient(r.server) != "":
-			return "", "the server may decide by " + d.Arg(0) + ", and " + c.whyOtherClient(r.server)
+		case namesClient.MatchString(value) && r.site.whyOtherClient(r.server) != "":
+			return "", "the server may decide by " + d.Arg(0) + ", and " + r.site.whyOtherClient(r.server)
 		case slices.Contains(fixedHeaders, lower), slices.ContainsFunc(sentToAuth[lower], func(own string) bool { return r.settled(own) == r.settled(value) }):
 		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && (lower == "cookie" || lower == "authorization"):
-		case lower == "x-forwarded-proto" && c.isFromClient(value):
-			c.out.Notes = append(c.out.Notes, c.forwardingNote(d))
+		case lower == "x-forwarded-proto" && r.site.isFromClient(value):
+			r.conv.log.Add(r.conv.forwardingNote(d))
 		case ok && isHeader(name, written) && !isRepeated && (lower != "host" || value != ""):
 			headers[name] = written
 		default:

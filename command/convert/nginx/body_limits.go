@@ -98,7 +98,7 @@ func (c *converter) noteLimitOfRedirect(plain *side) {
 	for _, z := range plain.zones {
 		for _, r := range z.Rules {
 			if r.MaxBody != "" {
-				c.out.Notes = append(c.out.Notes, draft.Note{Place: r.At, Text: text, Minor: true})
+				c.conv.log.Add(draft.Note{Place: r.At, Text: text, Minor: true})
 			}
 		}
 	}

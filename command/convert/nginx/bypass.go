@@ -19,62 +19,62 @@ type bypass struct {
 	isDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
 }
 
-// bypassing returns a request whose present path may also have had a location.
-func (c *converter) bypassing(r request, l *scope) request {
+// withBypass returns a request whose present path may also have had a location.
+func withBypass(r request, l *scope) request {
 	from := r
 	from.bypassed = nil
-	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, from: &from, paths: c.pathsOf(r)})
+	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, from: &from, paths: r.paths()})
 	return r
 }
 
 // bypassingGuardsIn is bypassing for the regular expressions within a location that may keep requests out.
-func (c *converter) bypassingGuardsIn(r request, outer *scope) request {
+func bypassingGuardsIn(r request, outer *scope) request {
 	for _, l := range outer.regexes {
-		if c.Overlap(c.pathsOf(r), c.prefix(l.prefixAround()), l.re) {
-			if c.hasFurtherRules(r, l, draft.Guards{}) || l.jumps() != nil {
-				r = c.bypassing(r, l)
+		if r.patterns.Overlap(r.paths(), r.patterns.Prefix(l.prefixAround()), l.re) {
+			if hasFurtherRules(r, l, draft.Guards{}) || l.jumps() != nil {
+				r = withBypass(r, l)
 			}
-			r = c.bypassingGuardsIn(r, l)
+			r = bypassingGuardsIn(r, l)
 		}
 	}
 	return r
 }
 
 // hasFurtherRules reports whether a location may keep out a request that has passed these guards.
-func (c *converter) hasFurtherRules(r request, l *scope, passed draft.Guards) bool {
-	return c.restricts(r, l, passed) || c.guardsOtherwise(r, l)
+func hasFurtherRules(r request, l *scope, passed draft.Guards) bool {
+	return hasStricterRules(r, l, passed) || guardsOtherwise(r, l)
 }
 
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
 // If one has rules that the proxy would not apply, the requests that may get it are denied, or all if no pattern says which.
-func (c *converter) checkBypassed(r request, a answer) answer {
+func checkBypassed(r request, a answer) answer {
 	if r.isTrial {
 		return a
 	}
 	var lost []bypass
 	missed := map[missedBy][]int{} // the lines of locations
-	bypassed := slices.DeleteFunc(slices.Clone(r.bypassed), func(b bypass) bool { return c.takesClientsPath(r, b) })
+	bypassed := slices.DeleteFunc(slices.Clone(r.bypassed), func(b bypass) bool { return takesClientsPath(r, b) })
 	for _, b := range bypassed {
 		l := b.location
 		if !r.isIndex || !strings.HasPrefix(b.from.uri, vPath) { // denyIdleScripts knows the index of the client's own path
 			b.addDetours(a)
 		}
-		hasRules := c.hasFurtherRules(r, l, a.Guards)
-		isChecked := hasRules && c.isCheckedName(r, a, b) && c.keepsRules(r, b)
+		hasRules := hasFurtherRules(r, l, a.Guards)
+		isChecked := hasRules && isCheckedName(r, a, b) && keepsRules(r, b)
 		losesGuard := hasRules && !isChecked || !r.isIndex && (l.rewritesToRules() || l.withholds(a))
 		if a.Status < 400 && losesGuard {
-			b.lost = c.patternOf(l)
+			b.lost = patternOf(r.patterns, l)
 			lost = append(lost, b)
 			continue
 		}
 		if a.Status < 400 && !r.isIndex {
-			if targets := c.overlapping(b.paths, c.pathsToRulesIn(r, l, a.Guards)); len(targets) > 0 {
-				b.lost = cmp.Or(pattern.Union(targets), c.patternOf(l))
+			if targets := overlapping(r.patterns, b.paths, pathsToRulesIn(r, l, a.Guards)); len(targets) > 0 {
+				b.lost = cmp.Or(pattern.Union(targets), patternOf(r.patterns, l))
 				lost = append(lost, b)
 			}
 		}
 		if isChecked {
-			l.guardsNewPaths, a.needsNewName = true, a.needsNewName || !r.isIndex
+			r.found.guardsNewPaths[l], a.needsNewName = true, a.needsNewName || !r.isIndex
 		}
 		isRejectedEitherWay := l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404)
 		switch onlyAddsRules := isChecked && l.answersLike(r.scope); {
@@ -83,11 +83,11 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		case r.isIndex:
 			a.otherLocations = append(slices.Clip(a.otherLocations), l)
 		default:
-			by := missedBy{b.from.cause, c.stricterRules(r, a, l)}
+			by := missedBy{b.from.cause, stricterRules(r, a, l)}
 			missed[by] = append(missed[by], l.d.Line)
 		}
 	}
-	if b := c.denyOrigins(lost); b != nil {
+	if b := denyOrigins(r.patterns, lost); b != nil {
 		r.pattern, r.when = a.Pattern, a.When
 		return r.denyNewPath(b.from.cause, fmt.Sprintf("all that the line gives a new path below %s, because "+neverGets+", "+mayRejectIt, r.zone, b.location.d.Line))
 	}
@@ -130,9 +130,9 @@ func (m missedBy) note(lines []int) draft.Note {
 }
 
 // stricterRules returns the end of a message if an answer has rules that a bypassed location lacks.
-func (c *converter) stricterRules(r request, a answer, bypassed *scope) string {
+func stricterRules(r request, a answer, bypassed *scope) string {
 	chosen := a.from.location()
-	if r.scope = bypassed; !chosen.refusesAll() && c.accessOf(r).Include(a.Guards) {
+	if r.scope = bypassed; !chosen.refusesAll() && accessOf(r).Include(a.Guards) {
 		return ""
 	}
 	return fmt.Sprintf(", so the rules of line %d may reject it", chosen.d.Line)
@@ -146,7 +146,7 @@ const (
 
 // takesClientsPath reports whether the new path only adds an ending to the client's, and nginx would already have chosen the location
 // for the client's path. Then the ending cannot lead there.
-func (c *converter) takesClientsPath(r request, b bypass) bool {
+func takesClientsPath(r request, b bypass) bool {
 	ending, keepsPath := strings.CutPrefix(b.from.uri, vPath)
 	l := b.location
 	if !keepsPath || !isFixed(ending) || l.re == nil || !l.isTriedBefore(b.from.first) {
@@ -154,17 +154,17 @@ func (c *converter) takesClientsPath(r request, b bypass) bool {
 	}
 	if r.indexName != "" && ending == "/"+r.indexName { // the client's path has that slash
 		ending = r.indexName
-		if except := l.re.Except; except != nil && !c.Covers(c.compiled(withoutEnd(except)), except, directoryPath) {
+		if except := l.re.Except; except != nil && !r.patterns.Covers(r.patterns.Compiled(withoutEnd(except)), except, directoryPath) {
 			return false // a lookahead may exempt only the directory
 		}
 	}
-	return c.matchesWithoutEnding(l.re, b.paths, ending)
+	return matchesWithoutEnding(r.patterns, l.re, b.paths, ending)
 }
 
 // matchesWithoutEnding reports whether each of some paths that matches p also does so without its ending.
-func (c *converter) matchesWithoutEnding(p, paths *pattern.Pattern, ending string) bool {
-	matchesBefore := c.compiled("(?:" + withoutEnd(p) + ").*" + pattern.Quote(ending) + "$")
-	return matchesBefore != nil && c.Covers(matchesBefore, p, paths)
+func matchesWithoutEnding(patterns *pattern.Comparer, p, paths *pattern.Pattern, ending string) bool {
+	matchesBefore := patterns.Compiled("(?:" + withoutEnd(p) + ").*" + pattern.Quote(ending) + "$")
+	return matchesBefore != nil && patterns.Covers(matchesBefore, p, paths)
 }
 
 // isTriedBefore reports whether nginx has tried a location's expression for the paths that get another location, which may be nil.
@@ -181,7 +181,7 @@ func (l *scope) isTriedBefore(chosen *scope) bool {
 
 // isCheckedName reports whether the proxy looks up the rules for the new path by itself. It does for an index, for
 // the target of a rewrite, and for the file that it opens, but not for a fallback that replaces the path again.
-func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
+func isCheckedName(r request, a answer, b bypass) bool {
 	if r.isIndex {
 		return true
 	}
@@ -190,9 +190,9 @@ func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
 	}
 	matchesAnywhere := b.location.re != nil && !b.location.re.Anchored
 	if alias := r.scope.alias(); alias != nil && matchesAnywhere { // the file's name lacks the location's prefix
-		matchesAnywhere = alias.re == nil && c.testsOnlyRest(b.location.re, alias.path)
+		matchesAnywhere = alias.re == nil && testsOnlyRest(r.patterns, b.location.re, alias.path)
 	}
-	return matchesAnywhere && r.uri == b.from.uri && c.opensOwnFile(r, a)
+	return matchesAnywhere && r.uri == b.from.uri && opensOwnFile(r, a)
 }
 
 // answersLike reports whether a location sends the same files, or has the same upstream, with the same headers as a scope.
@@ -204,9 +204,9 @@ func (l *scope) answersLike(s *scope) bool {
 }
 
 // opensOwnFile reports whether an answer sends or runs nothing but a file that the request's present path names.
-func (c *converter) opensOwnFile(r request, a answer) bool {
+func opensOwnFile(r request, a answer) bool {
 	isOther := func(f candidate) bool {
-		return isFixed(f.path) || f.isScript && (f.path != r.uri || !c.Covers(scriptPath, c.pathsOf(r)))
+		return isFixed(f.path) || f.isScript && (f.path != r.uri || !r.patterns.Covers(scriptPath, r.paths()))
 	}
 	return len(a.files) > 0 && !slices.ContainsFunc(a.files, isOther)
 }

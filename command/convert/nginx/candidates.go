@@ -11,7 +11,7 @@ import (
 
 // checkCandidate reports if the route for a file's path has a say in it, although its location has none. That path is a
 // candidate of try_files, or comes from "rewrite … break".
-func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note {
+func checkCandidate(r request, a answer, uri string) []draft.Note {
 	isRewritten := uri == r.uri && uri != vPath && r.broken
 	if uri == r.uri && !isRewritten || r.isIndex || r.scope.alias() != nil || !strings.HasPrefix(r.lead(uri), "/") {
 		return nil
@@ -20,11 +20,11 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 		r.cause = r.scope.own["try_files"][0]
 	}
 	r.uri, r.isIndex, r.onlyFiles, r.broken, r.bypassed = uri, true, true, false, nil
-	found := slices.DeleteFunc(c.locate(r), func(o answer) bool { return o.isOnlyForNewPath })
-	if line := c.rulesForCandidate(r, a, found); line > 0 && !isRewritten { // checkTarget has those of a rewrite
+	found := slices.DeleteFunc(locate(r), func(o answer) bool { return o.isOnlyForNewPath })
+	if line := rulesForCandidate(r, a, found); line > 0 && !isRewritten { // checkTarget has those of a rewrite
 		return []draft.Note{note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for a candidate"+addException, line))}
 	}
-	line, file := c.headersForCandidate(r, a, found), "a file"
+	line, file := headersForCandidate(r, a, found), "a file"
 	if line == 0 {
 		return nil
 	}
@@ -46,10 +46,10 @@ func (a *answer) keepOwnHeaders() {
 }
 
 // rulesForCandidate returns the line of another location that may reject a candidate, or 0. found has the answers for its path.
-func (c *converter) rulesForCandidate(r request, a answer, found []answer) int {
-	paths := c.pathsOf(r)
+func rulesForCandidate(r request, a answer, found []answer) int {
+	paths := r.paths()
 	for _, l := range slices.Concat(r.server.locations, r.server.regexes) { // "$uri.html" may be what one of them protects
-		if strings.HasPrefix(r.uri, vPath+".") && (l.exact && paths.Matches(l.path) || l.re != nil && c.Covers(paths, l.re)) && l != r.scope.location() && c.restricts(r, l, a.Guards) {
+		if strings.HasPrefix(r.uri, vPath+".") && (l.exact && paths.Matches(l.path) || l.re != nil && r.patterns.Covers(paths, l.re)) && l != r.scope.location() && hasStricterRules(r, l, a.Guards) {
 			return l.d.Line
 		}
 	}
@@ -62,10 +62,10 @@ func (c *converter) rulesForCandidate(r request, a answer, found []answer) int {
 }
 
 // headersForCandidate returns the line of another location whose route may give a candidate its headers, or 0.
-func (c *converter) headersForCandidate(r request, a answer, found []answer) int {
+func headersForCandidate(r request, a answer, found []answer) int {
 	for _, l := range slices.Concat(r.server.locations, r.server.regexes) {
 		hasOtherHeaders := l.holder("add_header") != r.scope.holder("add_header") || l.holder("expires") != r.scope.holder("expires")
-		if hasOtherHeaders && !l.exact && !l.refusesAll() && l.mayLendHeaders() && c.entersByEnding(r, l) {
+		if hasOtherHeaders && !l.exact && !l.refusesAll() && l.mayLendHeaders() && entersByEnding(r, l) {
 			return l.d.Line
 		}
 	}
@@ -80,23 +80,23 @@ func (c *converter) headersForCandidate(r request, a answer, found []answer) int
 }
 
 // entersByEnding reports whether a candidate such as "$uri/index.html" may match a location that the client's path does not.
-func (c *converter) entersByEnding(r request, l *scope) bool {
+func entersByEnding(r request, l *scope) bool {
 	ending, keepsPath := strings.CutPrefix(r.uri, vPath)
 	if !keepsPath || !strings.HasPrefix(ending, "/") || r.exact {
 		return false
 	}
 	if l.re != nil {
-		paths := c.pathsOf(r)
-		return isFixed(ending) && c.Overlap(paths, l.re) && !c.Covers(l.re, paths) && !c.matchesWithoutEnding(l.re, paths, ending)
+		paths := r.paths()
+		return isFixed(ending) && r.patterns.Overlap(paths, l.re) && !r.patterns.Covers(l.re, paths) && !matchesWithoutEnding(r.patterns, l.re, paths, ending)
 	}
 	stem, isDirectory := strings.CutSuffix(l.path, "/")
 	return isDirectory && strings.HasPrefix(stem, r.zone) && r.pattern.Matches(stem) && !l.addsSlash()
 }
 
 // checkDirectoryCandidate reports that a location for scripts does not run a directory's fastcgi_index before its fallback.
-func (c *converter) checkDirectoryCandidate(r request, name string) []draft.Note {
+func checkDirectoryCandidate(r request, name string) []draft.Note {
 	d := r.scope.own["try_files"][0]
-	if r.scope.last("fastcgi_index") == nil || slices.Contains(d.Args, "=404") || !c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...) {
+	if r.scope.last("fastcgi_index") == nil || slices.Contains(d.Args, "=404") || !r.patterns.Overlap(append(r.presentPaths(), ordinaryDirectory)...) {
 		return nil
 	}
 	return []draft.Note{note(d, "the candidate "+name+" is left out, so a directory does not run its fastcgi_index"+giveScriptsALocation)}

@@ -45,26 +45,26 @@ func (t test) result(value string) (passes, known bool) {
 }
 
 // runIf follows the requests for which a condition holds, and then the others.
-func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
+func runIf(r request, st *step, then, otherwise way) []answer {
 	d := st.d
-	unsure := func(r request) []answer { return c.skipIf(r, st, then, otherwise) }
+	unsure := func(r request) []answer { return skipIf(r, st, then, otherwise) }
 	if len(d.Args) == 2 {
-		if part, states := c.switchOf(r, d); part != "" {
-			return c.splitSwitch(r, st, part, states, then, otherwise, unsure)
+		if part, states := switchOf(r, d); part != "" {
+			return splitSwitch(r, st, part, states, then, otherwise, unsure)
 		}
 		switch d.Arg(0) {
 		case "-f", "-e":
-			return c.splitExists(r, d, then, otherwise, unsure)
+			return splitExists(r, d, then, otherwise, unsure)
 		case "!-f", "!-e":
-			return c.splitExists(r, d, otherwise, then, unsure)
+			return splitExists(r, d, otherwise, then, unsure)
 		}
 	}
 	operator, isNegated := strings.CutPrefix(d.Arg(1), "!")
 	t := test{text: d.Arg(2), isNegated: isNegated}
-	r = c.bindMaps(r, d.Arg(0))
-	value, name := c.expand(r, d.Arg(0)), nameOf(d.Arg(0))
-	if c.isFromClient(value) { // so a load balancer is likely to stand in front
-		c.out.Notes = append(c.out.Notes, c.forwardingNote(d))
+	r = r.bindMaps(d.Arg(0))
+	value, name := r.expand(d.Arg(0)), nameOf(d.Arg(0))
+	if r.site.isFromClient(value) { // so a load balancer is likely to stand in front
+		r.conv.log.Add(r.conv.forwardingNote(d))
 	}
 	if name == invalidReferer && r.referers == nil {
 		r.referers = r.scope
@@ -75,7 +75,7 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 	case len(d.Args) == 1:
 		t.isRegex, t.re = true, isSet
 	case len(d.Args) == 3 && operator == "=":
-		if t.re, t.text = st.re, r.settled(c.expand(r, t.text)); !isFixed(t.text) {
+		if t.re, t.text = st.re, r.settled(r.expand(t.text)); !isFixed(t.text) {
 			return unsure(r)
 		}
 	case len(d.Args) == 3 && (operator == "~" || operator == "~*"):
@@ -88,15 +88,15 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 		return unsure(r)
 	}
 	if settings := r.settings[name]; settings != nil {
-		return c.splitSettings(r, name, slices.Concat(settings.lastFirst(), c.lastSettings(r, value)), t, then, otherwise, unsure)
+		return splitSettings(r, name, slices.Concat(settings.lastFirst(), lastSettings(r, value)), t, then, otherwise, unsure)
 	}
-	if part := c.rawPart(r, value); part != "" && c.setsFlags(r, st) && c.listOf(t) != nil {
+	if part := r.rawPart(value); part != "" && setsFlags(r, st) && r.conv.listOf(t) != nil {
 		if t.hasGroups() {
 			r = r.withLostCaptures()
 		}
-		return otherwise(c.withSettings(r, st, part, c.listOf(t)))
+		return otherwise(withSettings(r, st, part, r.conv.listOf(t)))
 	}
-	return c.compare(r, value, t, then, otherwise, unsure)
+	return splitByTest(r, value, t, then, otherwise, unsure)
 }
 
 // aboutURL finds the conditions that say nothing about who the client is.
@@ -108,20 +108,20 @@ var namesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|reque
 const hasNoForm = "has no form in RE2: write it without lookarounds and backreferences"
 
 // skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
-func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
+func skipIf(r request, st *step, then, otherwise way) []answer {
 	reason := "the converter cannot translate this condition: write the routes by hand, or let the application decide"
-	if m := c.maps[nameOf(st.d.Arg(0))]; m != nil {
+	if m := r.site.maps[nameOf(st.d.Arg(0))]; m != nil {
 		reason = "no routes can test " + st.d.Arg(0) + " here: " + whyNoMap(m)
 	} else if strings.Contains(st.d.Arg(1), "~") && st.re == nil {
 		reason = "the regular expression " + hasNoForm
 	}
 	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
-	file := c.expand(r, st.d.Arg(1))
+	file := r.expand(st.d.Arg(1))
 	isSwitch := isAboutFiles && !namesPath.MatchString(st.d.Arg(1)) && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
-	isCache := isAboutFiles && !st.redirectsOrRewrites() && !st.body.mayReject() && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
+	isCache := isAboutFiles && !st.redirectsOrRewrites() && !st.body.mayReject() && !isUnknown(file) && file != r.valueOf("request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a route can only test with -f, -d or -e for a file whose absolute path is fixed: write the test in that form"
-	} else if st.body.mayReject() || st.body.leadsToRules(st.body.own["error_page"]) || c.sortsClients(r, st) {
+	} else if st.body.mayReject() || st.body.leadsToRules(st.body.own["error_page"]) || sortsClients(r, st) {
 		return []answer{r.deny(st.d, reason)}
 	}
 	skip := func(r request) []answer {
@@ -139,15 +139,15 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	applied := func(r request) []answer {
 		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
 	}
-	answers, deniesAll := c.leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
+	answers, deniesAll := leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
 	onlyIfFileExists := isAboutFiles && !strings.HasPrefix(st.d.Arg(0), "!") // without the block, nobody gets that file
 	if deniesAll || onlyIfFileExists {
 		return answers
 	}
 	if nameOf(st.d.Arg(0)) == "uri" { // otherwise clients get those files under other conditions
-		answers = c.hideFiles(r, c.hiddenBy(r.scope, st.body.script.steps, st.testedPaths()), answers)
+		answers = hideFiles(r, hiddenBy(r.patterns, r.scope, st.body.script.steps, st.testedPaths()), answers)
 	}
-	return c.withPathsToRulesDenied(r, append(st.body.rewrites(), st.body.jumpsBy(st.body.own["error_page"])...), answers)
+	return withPathsToRulesDenied(r, append(st.body.rewrites(), st.body.jumpsBy(st.body.own["error_page"])...), answers)
 }
 
 // testedPaths returns a pattern for at least the paths that meet a condition on $uri, or nil.
@@ -163,40 +163,40 @@ var identifies = regexp.MustCompile(`^(binary_|realip_)?remote_|^ssl_client_|^pr
 
 // sortsClients reports whether an if may keep clients from the usual answer without an error. Another root or upstream is
 // mostly a variant of the site, so it counts only if the client's address or name chooses it.
-func (c *converter) sortsClients(r request, st *step) bool {
+func sortsClients(r request, st *step) bool {
 	if st.redirectsOrRewrites() {
-		return c.isAboutClients(st.d)
+		return r.site.isAboutClients(st.d)
 	}
-	isIdentity := func(name string) bool { return identifies.MatchString(name) || c.definedBy[name] == "geo" }
+	isIdentity := func(name string) bool { return identifies.MatchString(name) || r.site.definedBy[name] == "geo" }
 	tested := strings.Join(st.d.Args, " ")
-	for _, name := range c.variablesIn(tested) { // set may have copied the address
+	for _, name := range r.site.variablesIn(tested) { // set may have copied the address
 		tested += " " + strings.ReplaceAll(r.variables[name], "${?", "${")
 	}
-	return (st.body.handler != nil || st.body.own["root"] != nil) && slices.ContainsFunc(c.variablesIn(tested), isIdentity)
+	return (st.body.handler != nil || st.body.own["root"] != nil) && slices.ContainsFunc(r.site.variablesIn(tested), isIdentity)
 }
 
 // isAboutClients reports whether a condition may say who the client is.
-func (c *converter) isAboutClients(condition *directive) bool {
-	m := c.maps[nameOf(condition.Arg(0))]
+func (all *Site) isAboutClients(condition *directive) bool {
+	m := all.maps[nameOf(condition.Arg(0))]
 	return !aboutURL.MatchString(condition.Arg(0)) && (m == nil || !aboutURL.MatchString(m.d.Arg(0)))
 }
 
-// compare follows the requests in which a template passes a test, and then the others.
-func (c *converter) compare(r request, value string, t test, yes, no, unsure way) []answer {
+// splitByTest follows the requests in which a template passes a test, and then the others.
+func splitByTest(r request, value string, t test, yes, no, unsure way) []answer {
 	if t.isAny {
 		return yes(r)
 	}
-	if name, m := c.mapOf(value); m != nil {
-		return c.testMap(r, name, m, t, yes, no, unsure)
+	if name, m := r.site.mapOf(value); m != nil {
+		return testMap(r, name, m, t, yes, no, unsure)
 	}
-	if settings := c.refererSettings(r, value); settings != nil {
-		return c.splitSettings(r, invalidReferer, settings, t, yes, no, unsure)
+	if settings := refererSettings(r, value); settings != nil {
+		return splitSettings(r, invalidReferer, settings, t, yes, no, unsure)
 	}
 	if value == vIsArgs && !t.isRegex && t.text == "" { // it is empty if the query is
 		value = vQuery
 	}
-	if part := c.rawPart(r, value); part != "" {
-		return c.compareRaw(r, part, t, yes, no, unsure)
+	if part := r.rawPart(value); part != "" {
+		return compareRaw(r, part, t, yes, no, unsure)
 	}
 	if t.isNegated {
 		yes, no, t.isNegated = no, yes, false
@@ -206,11 +206,11 @@ func (c *converter) compare(r request, value string, t test, yes, no, unsure way
 	}
 	if value == r.uri && !isFixed(r.settled(value)) && t.re != isSet {
 		if p := t.pathPattern(); p != nil {
-			return c.split(r, p, yes, no, unsure)
+			return splitByPattern(r, p, yes, no, unsure)
 		}
 		return unsure(r)
 	}
-	r.server.readsHost = r.server.readsHost || strings.Contains(value, vHost)
+	r.found.readsHost = r.found.readsHost || strings.Contains(value, vHost)
 	if value = r.settled(value); r.host != "" {
 		value = strings.ReplaceAll(value, vHost, r.host)
 	}
@@ -223,26 +223,26 @@ func (c *converter) compare(r request, value string, t test, yes, no, unsure way
 	case known, !t.isRegex && !strings.HasPrefix(lowerASCII(t.text), lowerASCII(r.lead(value))):
 		return no(r)
 	case value == vHost:
-		return c.compareHost(r, t, yes, no, unsure)
+		return compareHost(r, t, yes, no, unsure)
 	}
-	return c.compareByLead(r, value, t, yes, no, unsure)
+	return compareByLead(r, value, t, yes, no, unsure)
 }
 
 // compareByLead is compare for a template that begins with a text, as the key "$flag:$uri" does once the flag is known.
-func (c *converter) compareByLead(r request, value string, t test, yes, no, unsure way) []answer {
+func compareByLead(r request, value string, t test, yes, no, unsure way) []answer {
 	lead, _, _ := strings.Cut(value, "${")
 	switch {
 	case lead == "", lead == value:
 	case !t.isRegex:
 		if rest, ok := strings.CutPrefix(t.text, lead); ok {
-			return c.compare(r, value[len(lead):], test{text: rest, ignoresCase: t.ignoresCase}, yes, no, unsure)
+			return splitByTest(r, value[len(lead):], test{text: rest, ignoresCase: t.ignoresCase}, yes, no, unsure)
 		}
 	case !strings.HasPrefix(lead, t.re.Lead) && !strings.HasPrefix(t.re.Lead, lead):
 		return no(r)
 	case beginsAll(t.re, lead) && t.re.NumSubexp() == 0 && t.re.Doubts == nil:
 		return yes(r)
 	case strings.HasPrefix(t.text, "^"+lead+"/") && strings.HasPrefix(t.re.Lead, lead+"/") && !pattern.HasChoice(t.text) && !strings.Contains(t.text, "(?<"):
-		return c.compare(r, value[len(lead):], expressionTest("^"+t.text[len("^"+lead):], t.ignoresCase), yes, no, unsure)
+		return splitByTest(r, value[len(lead):], expressionTest("^"+t.text[len("^"+lead):], t.ignoresCase), yes, no, unsure)
 	}
 	return unsure(r)
 }
@@ -259,7 +259,7 @@ func (t test) pathPattern() *pattern.Pattern {
 }
 
 // compareHost tests $host, which is in lower case and has no port.
-func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer {
+func compareHost(r request, t test, yes, no, unsure way) []answer {
 	matched, name := r, t.text
 	if t.ignoresCase {
 		name = lowerASCII(name)
@@ -267,7 +267,7 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 	known, isPattern := strings.CutPrefix(r.when.Host, "~")
 	switch {
 	case known != "" && !isPattern:
-		return c.compare(r, known, t, yes, no, unsure)
+		return splitByTest(r, known, t, yes, no, unsure)
 	case t.isRegex && known == t.re.Source:
 		return yes(r.captured(t.re, func(int) string { return unknown(hostCapture) }))
 	case t.isRegex && (isPattern || t.re.Except != nil):
@@ -277,7 +277,7 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 		matched.when.Host = "~" + t.re.Source
 	case strings.HasPrefix(name, "["): // an address of IPv6
 		return unsure(r)
-	case c.named[name], !isHost(name), isPattern && !pattern.Must(known).Matches(name): // a server's name has routes of its own
+	case r.site.named[name], !isHost(name), isPattern && !pattern.Must(known).Matches(name): // a server's name has routes of its own
 		return no(r)
 	default:
 		matched.when.Host = name

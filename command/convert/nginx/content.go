@@ -12,49 +12,49 @@ import (
 	"github.com/rondel-project/rondel/command/convert/draft"
 )
 
-// content answers a request in the scope that it has ended up in.
-func (c *converter) content(r request) []answer {
-	earlier, headers := slices.Concat(c.guardTexts(r.scope), c.contentTexts(r)), r.scope.headerTexts()
-	r.unread = c.onlyInHeaders(r, headers, earlier)
-	return c.byMaps(r, nil, slices.Concat(earlier, headers), c.guardedContent)
+// answerContent answers a request in the scope that it has ended up in.
+func answerContent(r request) []answer {
+	earlier, headers := slices.Concat(r.site.guardTexts(r.scope), contentTexts(r)), r.scope.headerTexts()
+	r.unread = onlyInHeaders(r, headers, earlier)
+	return byMaps(r, nil, slices.Concat(earlier, headers), guardedContent)
 }
 
-func (c *converter) guardedContent(r request) []answer {
-	if c.steps += 20; c.isSpent(r.scope.d) { // an answer is that much more work than a condition
+func guardedContent(r request) []answer {
+	if r.conv.steps += 20; r.conv.isSpent(r.scope.d) { // an answer is that much more work than a condition
 		return nil
 	}
-	access := c.accessOf(r)
+	access := accessOf(r)
 	if access.lost != nil {
 		return []answer{r.with(*access.lost).respond(403)}
 	}
 	if access.closed {
-		return c.answerError(r, 403)
+		return answerError(r, 403)
 	}
 	guards := access.Guards
 	if guards.Login != (draft.Login{}) {
 		r.passed.Login, r.passed.SkipFrom = guards.Login, guards.SkipFrom
-		c.noteLogin(r.scope)
+		r.conv.noteLogin(r.scope)
 	}
 	if len(guards.Allow)+len(guards.Deny) > 0 {
 		r.passed.Allow, r.passed.Deny = guards.Allow, guards.Deny
 	}
-	answers := c.refuseWithoutSlash(r, guards)
+	answers := refuseWithoutSlash(r, guards)
 	if answers != nil {
 		return answers
 	}
 	skipsTryFiles := false
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
-		serve := func(r request) []answer { return c.tryFiles(r, guards, c.serveFiles) }
-		answers = c.byMediaType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
+		serve := func(r request) []answer { return tryFiles(r, guards, serveFiles) }
+		answers = byMediaType(r, func(r request) []answer { return byIndexConditions(r, serve) })
 	case handler.Name == "fastcgi_pass":
 		run := func(r request, guards draft.Guards, names []string) answer {
-			return c.runScripts(c.withRestForCapture(r.answered()), guards, handler, names)
+			return runScripts(withRestForCapture(r.answered()), guards, handler, names)
 		}
-		answers = c.byScriptEndings(r, guards, func(r request) []answer { return c.tryFiles(r, guards, run) })
+		answers = byScriptEndings(r, guards, func(r request) []answer { return tryFiles(r, guards, run) })
 		skipsTryFiles = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":
-		answers, skipsTryFiles = c.forward(r, guards, handler), true
+		answers, skipsTryFiles = proxyPass(r, guards, handler), true
 	default:
 		a := r.respond(notKept)
 		a.Guards = guards // they are still there when the operator gives the route a service
@@ -62,11 +62,11 @@ func (c *converter) guardedContent(r request) []answer {
 	}
 	for i, a := range answers {
 		if a.Status == 0 {
-			answers[i] = c.checkBypassed(r, a)
+			answers[i] = checkBypassed(r, a)
 		}
 	}
 	if skipsTryFiles {
-		return c.withPathsToRulesDenied(r, r.scope.jumpsBy(r.scope.linesOfFileTest()), answers)
+		return withPathsToRulesDenied(r, r.scope.jumpsBy(r.scope.linesOfFileTest()), answers)
 	}
 	return answers
 }
@@ -74,19 +74,19 @@ func (c *converter) guardedContent(r request) []answer {
 // handlerInForce returns the directive that passes a scope's requests on, or nil if they get files.
 func (s *scope) handlerInForce() *directive { return cmp.Or(s.handler, s.location().handler) }
 
-// begin returns the answer of a request that reaches files or a service.
-func (c *converter) begin(r request, guards draft.Guards) answer {
+// beginAnswer returns the answer of a request that reaches files or a service.
+func beginAnswer(r request, guards draft.Guards) answer {
 	a := r.answer()
-	a.Guards, a.root, a.rootKeepsSlash = guards, c.rootOf(r), c.rootKeepsSlash(r)
-	c.addRate(r, &a)
+	a.Guards, a.root, a.rootKeepsSlash = guards, r.root(), r.rootKeepsSlash()
+	addRate(r, &a)
 	if r.scope.handlerInForce() == nil || passesToFastCGI(r.scope.location()) {
-		a.Notes = append(a.Notes, c.checkHeadersByQuery(r)...)
+		a.Notes = append(a.Notes, checkHeadersByQuery(r)...)
 	}
 	return a
 }
 
 // tryFiles answers with the first candidate of try_files that exists, and else as its last argument says.
-func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request, draft.Guards, []string) answer) (answers []answer) {
+func tryFiles(r request, guards draft.Guards, serve func(request, draft.Guards, []string) answer) (answers []answer) {
 	d, names, last := r.scope.d, []string(nil), "=404"
 	if own := r.scope.own["try_files"]; own != nil && len(own[0].Args) > 1 && !r.onlyFiles { // it is not inherited
 		d = own[0]
@@ -105,15 +105,15 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		r = r.with(checkShortenedFallback(d, l, last)...)
 		last = strings.TrimPrefix(last, l.path) // nginx treats it like a candidate, so files write the prefix twice
 	}
-	names, isNoneLeft := c.possibleCandidates(r, names)
+	names, isNoneLeft := possibleCandidates(r, names)
 	if isNoneLeft {
-		serve = c.serveFiles // nothing is found, but the fallback still gets this location's rules
+		serve = serveFiles // nothing is found, but the fallback still gets this location's rules
 	}
 	first := serve(r, guards, names)
 	if first.Status != 0 || r.onlyFiles {
 		return []answer{first}
 	}
-	if first.Service == "" && c.findsAliasDirectory(r, names) && isDirectory(first.dir) { // nginx never gets to the fallback
+	if first.Service == "" && findsAliasDirectory(r, names) && isDirectory(first.dir) { // nginx never gets to the fallback
 		return []answer{first}
 	}
 	if names != nil && first.runsOtherScript {
@@ -126,16 +126,16 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	isInInternal := r.scope.last("internal") != nil && r.scope.alias() == nil && !isFixed(r.uri) && r.uri != vPath && !r.isIndex
 	if first.Service == "" && (isFixed(r.uri) || r.broken) || strings.HasPrefix(r.uri, vPath+".") || isInInternal {
-		first = c.checkTarget(r, first)
+		first = checkTarget(r, first)
 	}
 	// A fallback is taken to exist, unless there is another one after it.
 	if isFixed(r.uri) && last == "=404" && !r.hasPageForMissing() {
 		if first.isRewritten && first.Service == "" && first.ErrorPage == "" { // a rewrite's file may be missing
-			c.addErrorPage(r, &first, 404)
+			addErrorPage(r, &first, 404)
 		}
 		return []answer{first}
 	}
-	if again, _ := cutQuery(c.expand(r, last)); isFixed(r.uri) && again == r.uri {
+	if again, _ := cutQuery(r.expand(last)); isFixed(r.uri) && again == r.uri {
 		return []answer{checkLastFallback(d, first)}
 	}
 	if first.Pattern != r.pattern {
@@ -143,11 +143,11 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	var otherwise []answer
 	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
-		otherwise = c.redirectInternally(r, d, last)
+		otherwise = redirectInternally(r, d, last)
 	} else if names == nil && r.scope.handlerInForce() != nil { // it is a FastCGI server, which responds for a missing script
 		return []answer{first}
 	} else {
-		otherwise = c.answerError(r, status)
+		otherwise = answerError(r, status)
 	}
 	if otherwise == nil {
 		return []answer{first}
@@ -156,7 +156,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		return []answer{checkLastFallback(d, first)}
 	}
 	for _, second := range otherwise {
-		answers = append(answers, c.orRejection(r, d, first, second)...)
+		answers = append(answers, orRejection(r, d, first, second)...)
 	}
 	return answers
 }
@@ -167,8 +167,8 @@ func (r request) hasPageForMissing() bool {
 }
 
 // orElse returns one route for the files of an answer, and another answer for when none of them exists.
-func (c *converter) orElse(r request, d *directive, first, second answer) answer {
-	if second.Status == 403 && !c.Covers(first.Pattern, c.prefix(r.zone), second.Pattern) { // a denial may have a wider pattern
+func orElse(r request, d *directive, first, second answer) answer {
+	if second.Status == 403 && !r.patterns.Covers(first.Pattern, r.zonePaths(), second.Pattern) { // a denial may have a wider pattern
 		return second
 	}
 	a := first
@@ -244,7 +244,7 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	if name := d.Arg(0); d.Name == "try_files" && second.Service != "" && first.Service == "" && !strings.Contains(name, "$") && path.Ext(name) != "" {
 		a.Notes = append(a.Notes, note(d, "while "+name+" exists, a POST still reaches the application: for maintenance, write if (-f $document_root"+name+") { return 503; }, and convert again"))
 	}
-	return c.merge(r, d, a, second)
+	return mergeAnswers(r, d, a, second)
 }
 
 // addGuards adds the guards of the answer that a route's index or fallback has. It returns a denial if that is not possible.
@@ -264,8 +264,8 @@ func addGuards(r request, d *directive, a, second answer) answer {
 	return a
 }
 
-// merge adds the service, guards and headers of the answer that a route's index or fallback has.
-func (c *converter) merge(r request, d *directive, a, second answer) answer {
+// mergeAnswers adds the service, guards and headers of the answer that a route's index or fallback has.
+func mergeAnswers(r request, d *directive, a, second answer) answer {
 	if a = addGuards(r, d, a, second); a.Status != 0 {
 		return a
 	}

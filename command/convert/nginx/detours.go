@@ -26,14 +26,14 @@ func (b bypass) addDetours(a answer) {
 		if strings.HasPrefix(b.from.uri, vPath) { // as with "$uri.php", which is for every path but those of scripts
 			item = "!~^[^?]*" + pattern.Quote(path.Ext(ending)) + "([?]|$)"
 		}
-		b.location.detours = unique(append(b.location.detours, detour{ending, item}))
+		a.found.detours[b.location] = unique(append(a.found.detours[b.location], detour{ending, item}))
 	}
 }
 
 // detoursTo returns the items of the detours that lead to scripts with an ending in a location, or in one around it. An exception comes last.
-func (l *scope) detoursTo(ending string) (items draft.List) {
+func (f *findings) detoursTo(l *scope, ending string) (items draft.List) {
 	for ; l != nil; l = l.parent {
-		for _, d := range l.detours {
+		for _, d := range f.detours[l] {
 			if d.ending == ending {
 				items = append(items, d.item)
 			}

@@ -25,11 +25,12 @@ type tree struct {
 }
 
 // directoriesOf returns the directories below a server's roots and aliases.
-func (c *converter) directoriesOf(s *server) []directory {
-	if s.directories != nil {
-		return s.directories
+func (c *conversion) directoriesOf(s *server) []directory {
+	found := c.findingsOf(s)
+	if found.directories != nil {
+		return found.directories
 	}
-	s.directories = []directory{}
+	found.directories = []directory{}
 	isSeen := map[string]bool{}
 	for _, l := range append([]*scope{s.scope}, s.locations...) {
 		root, prefix := l.last("root").Arg(0), ""
@@ -41,14 +42,14 @@ func (c *converter) directoriesOf(s *server) []directory {
 		}
 		isSeen[prefix+" "+root] = true
 		for _, name := range c.directoriesIn(path.Clean(root)) {
-			s.directories = append(s.directories, directory{prefix + name, name, root + name})
+			found.directories = append(found.directories, directory{prefix + name, name, root + name})
 		}
 	}
-	return s.directories
+	return found.directories
 }
 
 // directoriesIn searches a root within the same limits as for links.
-func (c *converter) directoriesIn(root string) []string {
+func (c *conversion) directoriesIn(root string) []string {
 	if _, known := c.dirs[root]; !known {
 		granted := min(maxFiles/4, maxFiles-c.dirsSeen)
 		left := granted
@@ -61,52 +62,52 @@ func (c *converter) directoriesIn(root string) []string {
 
 // findDirectory returns the path, with a final slash, of the first directory in a request's root that passes a test, or "".
 // It reports whether it could search the whole root on this machine.
-func (c *converter) findDirectory(r request, passes func(directory) bool) (found string, isSearched bool) {
-	root := c.rootOf(r)
-	if !isDirectory(root) || r.scope.alias() != nil || c.dirsMatched > maxDirectoryMatches {
+func (r request) findDirectory(passes func(directory) bool) (found string, isSearched bool) {
+	root := r.root()
+	if !isDirectory(root) || r.scope.alias() != nil || r.conv.dirsMatched > maxDirectoryMatches {
 		return "", false
 	}
 	root = path.Clean(root)
-	names := append([]string{""}, c.directoriesIn(root)...)
-	c.dirsMatched += len(names)
+	names := append([]string{""}, r.conv.directoriesIn(root)...)
+	r.conv.dirsMatched += len(names)
 	for _, name := range names {
 		if passes(directory{name, name, root + name}) {
 			return name + "/", true
 		}
 	}
-	return "", c.dirs[root].isComplete
+	return "", r.conv.dirs[root].isComplete
 }
 
 // checkDirectoryAtNewPath reports that a directory gets another redirect to its final slash if a request's path has changed.
 // That is only advice if the new path can name no directory on this machine.
-func (c *converter) checkDirectoryAtNewPath(r request) []draft.Note {
-	paths := c.pathsOf(r)
-	if !c.Overlap(paths, withoutExtension) {
+func checkDirectoryAtNewPath(r request) []draft.Note {
+	paths := r.paths()
+	if !r.patterns.Overlap(paths, withoutExtension) {
 		return nil
 	}
 	n := note(r.cause, "Rondel adds a directory's missing final slash to the request's path, but nginx redirects to the new path: if that matters, give the directory an exact route with respond")
-	dir, isSearched := c.findDirectory(r, func(dir directory) bool { return paths.Matches(dir.path) })
-	n.Minor = dir == "" && isSearched && !c.mayHaveTwoSlashes(r) // no name on the disk has those
+	dir, isSearched := r.findDirectory(func(dir directory) bool { return paths.Matches(dir.path) })
+	n.Minor = dir == "" && isSearched && !r.mayHaveTwoSlashes() // no name on the disk has those
 	return []draft.Note{n}
 }
 
 // checkScriptDirectories reports the directories that a route for scripts treats differently from the request's location.
-func (c *converter) checkScriptDirectories(r request) request {
+func checkScriptDirectories(r request) request {
 	l := r.scope.location()
 	if l.re == nil {
 		return r
 	}
-	if _, known := c.scriptNotes[l]; !known {
-		c.scriptNotes[l] = c.notesAboutDirectories(l)
+	if _, known := r.conv.scriptNotes[l]; !known {
+		r.conv.scriptNotes[l] = r.conv.notesAboutDirectories(l)
 	}
-	for _, n := range c.scriptNotes[l] {
+	for _, n := range r.conv.scriptNotes[l] {
 		r = r.with(n)
 	}
 	return r
 }
 
 // notesAboutDirectories returns a note for the first directory of each kind.
-func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
+func (c *conversion) notesAboutDirectories(l *scope) (notes []draft.Note) {
 	dirs := c.directoriesOf(l.server)
 	isNamedLikeScript := func(d directory) bool {
 		return strings.HasSuffix(d.path, ".php") && l.server.locationOf(d.path+"/a") == l
@@ -141,18 +142,18 @@ func wellKnownAround(name string) string {
 func isListable(dir string) bool { return !strings.ContainsAny(dir, `*?[\`) && utf8.ValidString(dir) }
 
 // addWellKnownScripts repeats a route's wildcards for each .well-known in its root that has scripts on this machine.
-func (c *converter) addWellKnownScripts(a *answer) {
+func (w *renderer) addWellKnownScripts(a *answer) {
 	if !slices.ContainsFunc(a.Scripts, isInEveryDirectory) {
 		return
 	}
-	dirs, known := c.wellKnownDirs[a.Root]
+	dirs, known := w.wellKnownDirs[a.Root]
 	if !known {
-		for _, name := range c.directoriesIn(a.Root) {
+		for _, name := range w.conv.directoriesIn(a.Root) {
 			if dir := wellKnownAround(name); dir != "" && isListable(dir) && !slices.Contains(dirs, dir) && scriptsIn(a.Root+name) != nil {
 				dirs = append(dirs, dir)
 			}
 		}
-		c.wellKnownDirs[a.Root] = dirs
+		w.wellKnownDirs[a.Root] = dirs
 	}
 	for _, script := range a.Scripts {
 		if !isInEveryDirectory(script) {

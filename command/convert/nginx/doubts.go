@@ -13,8 +13,7 @@ import (
 
 // doubts are the paths that a server's patterns may read differently from its expressions: see pattern.Pattern.Doubts.
 type doubts struct {
-	lines      map[*pattern.Pattern]*directive
-	isStricter map[*pattern.Pattern]bool // it cannot open anything
+	server *server
 
 	d        *directive      // the first that has any
 	counts   *directive      // the first whose expression counts bytes
@@ -23,19 +22,15 @@ type doubts struct {
 	sources  map[string]bool // of the paths that might avoid a rule
 }
 
-func newDoubts() doubts {
-	return doubts{lines: map[*pattern.Pattern]*directive{}, isStricter: map[*pattern.Pattern]bool{}, sources: map[string]bool{}}
-}
-
 // add notes that a block uses a pattern.
 func (all *doubts) add(block *directive, p *pattern.Pattern) {
-	d := cmp.Or(all.lines[p], block)
+	d := cmp.Or(all.server.lines[p], block)
 	if p.CountsBytes {
 		all.counts = cmp.Or(all.counts, d)
 	}
 	all.isUnseen = all.isUnseen || p.MayMatchLess
 	for _, source := range p.Doubts {
-		if all.d = cmp.Or(all.d, d); !all.isStricter[p] {
+		if all.d = cmp.Or(all.d, d); !all.server.onlyRejects[p] {
 			all.sources[source] = true
 		}
 	}
@@ -44,7 +39,7 @@ func (all *doubts) add(block *directive, p *pattern.Pattern) {
 // addMoved notes that a pattern tests a new path, which has a part of the client's. The odd character may be anywhere in the zone.
 func (all *doubts) addMoved(p *pattern.Pattern, zone string) {
 	for _, source := range p.Doubts {
-		if !all.isStricter[p] {
+		if !all.server.onlyRejects[p] {
 			rest := anchor.ReplaceAllString(strings.TrimPrefix(source, "^"+pattern.Quote(p.Lead)), "$1")
 			moved := "^" + pattern.Quote(zone) + ".*(?:" + strings.TrimPrefix(rest, ".*") + ")"
 			if all.sources[moved] {
@@ -52,7 +47,7 @@ func (all *doubts) addMoved(p *pattern.Pattern, zone string) {
 			}
 			all.sources[moved] = true
 			if re, err := regexp.Compile(moved); err != nil || re.MatchString(zone+"éé") || re.MatchString(zone+"éé/éé.a") {
-				all.coarse = cmp.Or(all.coarse, all.lines[p])
+				all.coarse = cmp.Or(all.coarse, all.server.lines[p])
 			}
 		}
 	}
@@ -63,7 +58,7 @@ var anchor = regexp.MustCompile(`(^|[^\\[:])\^/?`)
 
 // addUnseen notes that a pattern is taken to match all requests that get to it.
 func (all *doubts) addUnseen(p *pattern.Pattern) {
-	all.isUnseen = all.isUnseen || len(p.Doubts) > 0 && !all.isStricter[p]
+	all.isUnseen = all.isUnseen || len(p.Doubts) > 0 && !all.server.onlyRejects[p]
 }
 
 // isException reports whether an answer with a pattern lets requests pass that a later one would stop.
@@ -81,9 +76,9 @@ func isException(answers []answer) bool {
 
 // ruleForDoubts reports a server's doubts. If such paths could avoid a rule among the answers of its zones, it returns
 // one that rejects them.
-func (c *converter) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
+func (w *renderer) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
 	const longest = 3500
-	all := s.doubts
+	all := w.conv.findingsOf(s).doubts
 	if all.d == nil {
 		return nil
 	}
@@ -97,13 +92,13 @@ func (c *converter) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
 	} else if all.coarse != nil && rejects {
 		n = note(all.coarse, "the expression matches bytes of a rewritten path, so some ordinary paths outside ASCII get 403: name the characters, as in [a-z0-9]")
 	}
-	if c.out.Notes = append(c.out.Notes, n); !rejects {
+	if w.conv.log.Add(n); !rejects {
 		return nil
 	}
 	source := strings.Join(slices.Sorted(maps.Keys(all.sources)), "|")
-	if len(source) > longest || c.compiled(source) == nil {
+	if len(source) > longest || w.conv.patterns.Compiled(source) == nil {
 		source = `[^[:ascii:]]`
 		n = note(all.d, "paths with a character outside ASCII are denied, because many expressions could read them differently: escape the dots that mean a dot")
 	}
-	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: c.compiled(source), Body: draft.Body{Status: 403}, Notes: []draft.Note{n}}
+	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: w.conv.patterns.Compiled(source), Body: draft.Body{Status: 403}, Notes: []draft.Note{n}}
 }

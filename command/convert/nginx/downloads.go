@@ -41,7 +41,7 @@ func (l *scope) downloadPrefix() string {
 var neverSent = pattern.Must(`/[.]|[.]php(/|$)`)
 
 // rivalsOf returns the other locations that nginx may choose for a download below a location's prefix.
-func (c *converter) rivalsOf(l *scope) (rivals []*scope) {
+func rivalsOf(patterns *pattern.Comparer, l *scope) (rivals []*scope) {
 	prefix := strings.TrimSuffix(l.downloadPrefix(), "/") + "/"
 	around, regexes := l.server.descend(prefix, false)
 	if own := slices.Index(regexes, l); own >= 0 {
@@ -50,7 +50,7 @@ func (c *converter) rivalsOf(l *scope) (rivals []*scope) {
 		return []*scope{around}
 	}
 	for _, o := range regexes {
-		if below := c.prefix(prefix); c.Overlap(below, o.re) && !c.Covers(neverSent, below, o.re) {
+		if below := patterns.Prefix(prefix); patterns.Overlap(below, o.re) && !patterns.Covers(neverSent, below, o.re) {
 			rivals = append(rivals, o)
 		}
 	}
@@ -70,24 +70,25 @@ type downloadDirectory struct {
 }
 
 // downloadDirectories returns those of a server.
-func (c *converter) downloadDirectories(s *server) []*downloadDirectory {
-	if s.downloads == nil {
-		s.downloads = []*downloadDirectory{}
+func (c *conversion) downloadDirectories(s *server) []*downloadDirectory {
+	found := c.findingsOf(s)
+	if found.downloads == nil {
+		found.downloads = []*downloadDirectory{}
 		for _, l := range s.internals {
 			if l.downloadPrefix() != "" {
-				s.downloads = append(s.downloads, &downloadDirectory{location: l, rivals: c.rivalsOf(l)})
+				found.downloads = append(found.downloads, &downloadDirectory{location: l, rivals: rivalsOf(c.patterns, l)})
 			}
 		}
 	}
-	return s.downloads
+	return found.downloads
 }
 
-// downloads returns the option accel_redirect. The proxy applies no rules to a download, so it lacks a directory in which nginx may reject one.
+// accelRedirects returns the option accel_redirect. The proxy applies no rules to a download, so it lacks a directory in which nginx may reject one.
 // That is recorded for reportRivals.
-func (c *converter) downloads(r request, passed draft.Guards) map[string]string {
+func accelRedirects(r request, passed draft.Guards) map[string]string {
 	dirs := map[string]string{}
-	restricts := func(l *scope) bool { return c.restricts(r, l, passed) }
-	for _, d := range c.downloadDirectories(r.server) {
+	restricts := func(l *scope) bool { return hasStricterRules(r, l, passed) }
+	for _, d := range r.conv.downloadDirectories(r.server) {
 		all := append([]*scope{d.location}, d.rivals...)
 		if i := slices.IndexFunc(all, restricts); i >= 0 {
 			d.lostTo = all[i]
@@ -95,16 +96,17 @@ func (c *converter) downloads(r request, passed draft.Guards) map[string]string 
 		}
 		download := r.set("1", "")
 		download.scope, download.uri = d.location, d.location.downloadPrefix()
-		_, dir := c.fileOf(download)
+		_, dir := download.file()
 		dirs[strings.TrimSuffix(download.uri, "/")+"/"] = path.Clean(dir)
 	}
 	return dirs
 }
 
 // reportRivals reports the downloads that nginx may reject, or give another location. It must be called after all requests have been followed.
-func (c *converter) reportRivals(s *server) {
+func (c *conversion) reportRivals(s *server) {
 	const remedy = ": if that is not meant, write this location with ^~ and a prefix"
-	for _, d := range s.downloads {
+	found := c.findingsOf(s)
+	for _, d := range found.downloads {
 		// A prefix within a prefix gets its own entry, and the longest counts in the option as it does in nginx.
 		isUnlisted := func(l *scope) bool { return d.location.re != nil || l.re != nil || l.downloadPrefix() == "" }
 		var text string
@@ -123,7 +125,7 @@ func (c *converter) reportRivals(s *server) {
 			continue
 		}
 		n := note(d.location.d, text)
-		n.Minor = d.location.entered // the location is then likely to be only for a rewrite
-		c.out.Notes = append(c.out.Notes, n)
+		n.Minor = found.entered[d.location] // the location is then likely to be only for a rewrite
+		c.log.Add(n)
 	}
 }

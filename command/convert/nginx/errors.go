@@ -37,7 +37,7 @@ func pageOf(d *directive) (target, status string) {
 func takesStatusOfPage(status string) bool { return status == "=" || status == "=200" }
 
 // answerError answers with an error, or with what its error_page makes of it.
-func (c *converter) answerError(r request, status int) []answer {
+func answerError(r request, status int) []answer {
 	a := r.respond(status)
 	if status >= 494 && status <= 497 { // nginx's own names for kinds of 400
 		a.Status = 400
@@ -49,18 +49,18 @@ func (c *converter) answerError(r request, status int) []answer {
 			if !slices.Contains([]int{301, 303, 307, 308}, code) {
 				code = 302
 			}
-			return c.redirect(r, d, code, c.expand(r, target))
+			return redirectClient(r, d, code, r.expand(target))
 		case takesStatusOfPage(newStatus):
 			if r.inErrorPage = !r.scope.isOn("recursive_error_pages"); r.scope.lostGuard(r.listener.scheme()) == nil {
 				if !strings.HasPrefix(target, "@") { // it becomes GET, unless it is HEAD
 					r = r.set("request_method", uncertain("request_method"))
 				}
-				return withStatusNotes(d, withMethodNotes(d, c.redirectInternally(r, d, target)))
+				return withStatusNotes(d, withMethodNotes(d, redirectInternally(r, d, target)))
 			}
 		}
-		c.addErrorPage(r, &a, status)
+		addErrorPage(r, &a, status)
 	}
-	c.addHeaders(r, &a)
+	addHeaders(r, &a)
 	return []answer{a}
 }
 
@@ -92,7 +92,7 @@ func withStatusNotes(d *directive, answers []answer) []answer {
 }
 
 // addErrorPage gives a route the page for one of its own errors.
-func (c *converter) addErrorPage(r request, a *answer, status int) {
+func addErrorPage(r request, a *answer, status int) {
 	d := r.scope.errorPage(status)
 	if d == nil || r.inErrorPage {
 		return
@@ -102,7 +102,7 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 		a.Notes = append(a.Notes, note(d, keepsStatus))
 		return
 	}
-	pages := c.pageAnswers(r, d)
+	pages := pageAnswers(r, d)
 	file := fileOfPage(r, pages)
 	a.Notes = append(a.Notes, checkPage(r, d, status, pages)...)
 	dir, name := path.Split(file)
@@ -145,7 +145,7 @@ func fileOfPage(r request, pages []answer) string {
 const keepsStatus = "the client gets the error itself, with its status"
 
 // pageAnswers returns the answers for the request that nginx makes for an error page.
-func (c *converter) pageAnswers(r request, d *directive) []answer {
+func pageAnswers(r request, d *directive) []answer {
 	target, _ := pageOf(d)
 	if r.inErrorPage || isURL(target) {
 		return nil
@@ -154,7 +154,7 @@ func (c *converter) pageAnswers(r request, d *directive) []answer {
 	if !strings.HasPrefix(target, "@") {
 		r = r.set("request_method", "GET")
 	}
-	return c.redirectInternally(r, d, target)
+	return redirectInternally(r, d, target)
 }
 
 // checkPage reports if the location of an error's page responds with another status, adds a header, or has rules that the request has not
@@ -201,7 +201,7 @@ func firstLostHeader(having, lacking *scope) *directive {
 }
 
 // checkErrorPages reports the error pages that would change the status of errors which only Rondel or the application can see.
-func (c *converter) checkErrorPages(r request, a *answer, module string) {
+func checkErrorPages(r request, a *answer, module string) {
 	var statuses []string
 	if a.Login.File+a.Login.URL != "" {
 		statuses = append(statuses, "401", "403")
@@ -224,14 +224,14 @@ func (c *converter) checkErrorPages(r request, a *answer, module string) {
 			a.Notes = append(a.Notes, note(d, keepsStatus))
 		case intercepts:
 			status, _ := strconv.Atoi(d.Arg(0)) // nginx accepts only a number
-			a.Notes = slices.Concat(a.Notes, checkPage(r, d, status, c.pageAnswers(r, d)), []draft.Note{remark(d, "the application's own errors keep their bodies")})
+			a.Notes = slices.Concat(a.Notes, checkPage(r, d, status, pageAnswers(r, d)), []draft.Note{remark(d, "the application's own errors keep their bodies")})
 		}
 	}
 	if d := r.scope.errorPage(401); d != nil && a.Login != (draft.Login{}) {
-		a.Notes = append(a.Notes, checkPage(r, d, 401, c.pageAnswers(r, d))...)
+		a.Notes = append(a.Notes, checkPage(r, d, 401, pageAnswers(r, d))...)
 	}
 	if d := r.scope.errorPage(403); d != nil && len(a.Allow)+len(a.Deny) > 0 {
 		r.passed.Login = draft.Login{} // address rules come before it
-		a.Notes = append(a.Notes, checkPage(r, d, 403, c.pageAnswers(r, d))...)
+		a.Notes = append(a.Notes, checkPage(r, d, 403, pageAnswers(r, d))...)
 	}
 }

@@ -7,10 +7,10 @@ import (
 )
 
 // checkExpressions ends the conversion if a directive has a regular expression with which nginx would not start.
-func (c *converter) checkExpressions(d *directive) {
+func (rd *reader) checkExpressions(d *directive) {
 	check := func(line *directive, source string) {
 		if err := pattern.CheckPCRE(source); err != nil {
-			c.fail(line, "the regular expression is not valid: %v", err)
+			rd.log.Fail(line, "the regular expression is not valid: %v", err)
 		}
 	}
 	switch {

@@ -45,26 +45,26 @@ func (l *listener) settleFamilies() {
 }
 
 // checkFamilies has a listener refuse IPv6 if nginx's does. Otherwise it reports the servers that nginx has for only one family.
-func (c *converter) checkFamilies(l *listener) {
-	if l.host != "" || c.isBare { // bare locations do not say where their server listens
+func (rd *reader) checkFamilies(l *listener) {
+	if l.host != "" || rd.site.isBare { // bare locations do not say where their server listens
 		return
 	}
 	if l.ipv6.lines == nil {
-		c.out.Proxy.IPv4Only = append(c.out.Proxy.IPv4Only, l.scheme())
+		rd.site.proxy.IPv4Only = append(rd.site.proxy.IPv4Only, l.scheme())
 		return
 	}
 	l.otherFamily = map[*server]netip.Prefix{}
 	for _, s := range l.servers {
 		if l.ipv4.lines[s] == nil {
 			l.otherFamily[s] = allIPv4
-			c.report(l.ipv6.lines[s], "the server is also reachable over IPv4"+s.exceptDenied(allIPv4)+": add allow to its routes if it must not be")
+			rd.log.Report(l.ipv6.lines[s], "the server is also reachable over IPv4"+s.exceptDenied(allIPv4)+": add allow to its routes if it must not be")
 		} else if l.ipv6.lines[s] == nil {
 			l.otherFamily[s] = allIPv6
-			c.report(l.ipv4.lines[s], "the server is also reachable over IPv6"+s.exceptDenied(allIPv6)+": add "+l.scheme()+" to ipv4_only in proxy if no server needs IPv6 there, or add listen [::] here and convert again")
+			rd.log.Report(l.ipv4.lines[s], "the server is also reachable over IPv6"+s.exceptDenied(allIPv6)+": add "+l.scheme()+" to ipv4_only in proxy if no server needs IPv6 there, or add listen [::] here and convert again")
 		}
 	}
 	if s := l.ipv6.fallback; s != l.fallback && l.ipv4.lines[s] != nil && l.ipv6.lines[l.fallback] != nil {
-		c.report(l.ipv6.lines[s], "unknown hosts get the default server of IPv4 also over IPv6: put default_server on both listen lines of one server")
+		rd.log.Report(l.ipv6.lines[s], "unknown hosts get the default server of IPv4 also over IPv6: put default_server on both listen lines of one server")
 	}
 }
 

@@ -38,13 +38,13 @@ func (s *scope) param(name string) *directive {
 }
 
 // paramFor is param for a request. It passes over a line with if_not_empty that adds nothing to the one before it.
-func (c *converter) paramFor(r request, name string) (found *directive) {
+func paramFor(r request, name string) (found *directive) {
 	value := ""
 	for _, d := range r.scope.all("fastcgi_param") {
 		if d.Arg(0) != name {
 			continue
 		}
-		own := r.settled(c.expand(r, d.Arg(1)))
+		own := r.settled(r.expand(d.Arg(1)))
 		if isSkipped := d.Arg(2) == "if_not_empty" && found != nil && (own == "" || own == value); !isSkipped {
 			found, value = d, own
 		}
@@ -53,20 +53,20 @@ func (c *converter) paramFor(r request, name string) (found *directive) {
 }
 
 // runScripts answers with the first script that exists of those that try_files names, or with the request's own.
-func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, names []string) answer {
+func runScripts(r request, guards draft.Guards, pass *directive, names []string) answer {
 	filename := r.scope.param("SCRIPT_FILENAME")
 	if filename == nil {
 		filename = &directive{Args: []string{"", "$request_filename"}}
 		r = r.with(note(pass, "there is no SCRIPT_FILENAME, so the script is taken to be below the root: set DOCUMENT_ROOT in fastcgi.params if it is elsewhere"))
 	}
 	if strings.Contains(filename.Arg(1), "$request_filename") {
-		r, _ = c.fileOf(r)
+		r, _ = r.file()
 	}
-	if strings.Contains(r.uri, "//") || c.hasSlashTwiceAtVariable(r, r.uri) {
+	if strings.Contains(r.uri, "//") || hasSlashTwiceAtVariable(r, r.uri) {
 		r = r.with(note(r.cause, twoSlashes+removeSlash))
 	}
-	a := c.begin(c.checkScriptDirectories(r), guards)
-	if !c.addService(&a, pass, destination{address: c.expand(r, pass.Arg(0)), protocol: "fastcgi"}) {
+	a := beginAnswer(checkScriptDirectories(r), guards)
+	if !r.conv.addService(&a, pass, destination{address: r.expand(pass.Arg(0)), protocol: "fastcgi"}) {
 		return r.unable(pass, "a service needs a fixed address and port, or a socket: write one service and route for each")
 	}
 	if names == nil {
@@ -74,8 +74,8 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	}
 	for _, name := range names {
 		named := r
-		if named.uri = r.whole(c.expand(r, name)); strings.HasSuffix(name, "/") {
-			a.Notes = append(a.Notes, c.checkDirectoryCandidate(r, name)...)
+		if named.uri = r.whole(r.expand(name)); strings.HasSuffix(name, "/") {
+			a.Notes = append(a.Notes, checkDirectoryCandidate(r, name)...)
 			continue
 		}
 		if uri, ok := strings.CutSuffix(named.uri, vIsArgs+vQuery); ok {
@@ -83,10 +83,10 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 			a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "the candidate "+name+" is also found with a query, which nginx takes for a part of its name: remove $is_args$args from it"))
 		}
 		if d := r.scope.own["try_files"]; len(names) > 1 && !isOfPath(named.uri) {
-			a.Notes = append(a.Notes, note(d[0], "the candidate "+name+" is left out: "+c.lacks(d[0], named.uri)))
+			a.Notes = append(a.Notes, note(d[0], "the candidate "+name+" is left out: "+r.site.lacks(d[0], named.uri)))
 			continue
 		}
-		if problem := c.addScript(c.withoutLostPathInfo(r, named, name), &a, filename); problem != "" {
+		if problem := addScript(withoutLostPathInfo(r, named, name), &a, filename); problem != "" {
 			return r.unable(pass, problem)
 		}
 	}
@@ -96,42 +96,42 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	if a.runsOtherScript {
 		a.Notes = append(a.Notes, checkOtherScript(r, pass, a.Scripts[0])...)
 	}
-	a.Notes = append(a.Notes, c.checkCapturedScript(r, a, filename)...)
+	a.Notes = append(a.Notes, checkCapturedScript(r, a, filename)...)
 	a.dir = a.base
-	if d := r.scope.last("root"); d != nil && d.Name == "root" && strings.HasPrefix(d.Arg(0), "/") && isFixed(c.rootOf(r)) && strings.HasSuffix(filename.Arg(1), "script_name") {
-		a.dir = c.rootOf(r) // the FastCGI server may have the same files at another path, as in a container
+	if d := r.scope.last("root"); d != nil && d.Name == "root" && strings.HasPrefix(d.Arg(0), "/") && isFixed(r.root()) && strings.HasSuffix(filename.Arg(1), "script_name") {
+		a.dir = r.root() // the FastCGI server may have the same files at another path, as in a container
 	}
 	if a.rootKeepsSlash && a.root != "" {
 		a.Notes = append(a.Notes, note(r.scope.last("root"), "scripts get DOCUMENT_ROOT without the final slash that nginx keeps here, and may get another SCRIPT_NAME: remove that slash, and convert again"))
 	}
-	a.Notes = append(a.Notes, c.checkSplit(r)...)
+	a.Notes = append(a.Notes, checkSplit(r)...)
 	if d := r.server.last("underscores_in_headers"); r.server.isOn("underscores_in_headers") {
 		a.Notes = append(a.Notes, note(d, "scripts get no header with an underscore in its name: let clients send hyphens"))
 	}
 	if i := slices.IndexFunc(usualParams, func(name string) bool { return r.scope.param(name) == nil }); i >= 0 {
 		a.Notes = append(a.Notes, note(pass, "scripts get all variables of fastcgi.conf, also "+usualParams[i]+", which this location does not pass: include fastcgi_params to test the site that way in nginx"))
 	}
-	if c.runsIndexForDirectory(r, filename) && r.scope.param("DOCUMENT_URI") != nil {
+	if runsIndexForDirectory(r, filename) && r.scope.param("DOCUMENT_URI") != nil {
 		a.Notes = append(a.Notes, note(r.scope.last("fastcgi_index"), otherDocumentURI))
 	}
 	a.Request = map[string]string{}
-	c.addParams(r, &a)
-	c.addForwarding(r, &a, "fastcgi")
+	addParams(r, &a)
+	addForwarding(r, &a, "fastcgi")
 	return a
 }
 
 var scriptEnd = regexp.MustCompile(`^[^$]*?\.php(/|\$|$)`)
 
 // addScript adds the script for a request's present path, or returns why it cannot.
-func (c *converter) addScript(r request, a *answer, filename *directive) (problem string) {
+func addScript(r request, a *answer, filename *directive) (problem string) {
 	if strings.HasSuffix(r.settled(r.uri), "/") && scriptEnd.FindString(r.settled(r.uri)) == "" {
 		r.uri = r.settled(r.uri) + r.scope.last("fastcgi_index").Arg(0)
 	}
-	file := joinFile(c.expand(r, filename.Arg(1)), "")
+	file := joinFile(r.expand(filename.Arg(1)), "")
 	if !strings.HasPrefix(file, "/") && !strings.HasPrefix(file, vPath) || isUnknown(file) || strings.Contains(file, vHost) {
 		return "SCRIPT_FILENAME must be a fixed directory with a script below it: write files.root and fastcgi.scripts by hand"
 	}
-	base := strings.TrimSuffix(c.rootOf(r), "/")
+	base := strings.TrimSuffix(r.root(), "/")
 	if stem, ok := strings.CutSuffix(file, r.uri); ok && isFixed(stem) && r.scope.alias() == nil && r.scope.location().dirOfCapturedScripts() == "" {
 		base = stem
 	} else if !isFixed(base) || !strings.HasPrefix(file, base+"/") && !strings.HasPrefix(file, base+"${") {
@@ -147,7 +147,7 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 	}
 	if isFixed(name) && !isFixed(r.uri) {
 		var notes []draft.Note
-		name, notes = c.fixedScript(r, name)
+		name, notes = fixedScript(r, name)
 		a.Notes = append(a.Notes, notes...)
 	}
 	scripts := []string{script}
@@ -158,23 +158,23 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 		a.runsOtherScript = true
 	}
 	if script == "" {
-		if problem := c.problemOfSplit(r); problem != "" && strings.Contains(filename.Arg(1), "fastcgi_script_name") {
+		if problem := problemOfSplit(r); problem != "" && strings.Contains(filename.Arg(1), "fastcgi_script_name") {
 			return problem
 		}
-		if scripts = c.wildcards(r); scripts == nil {
+		if scripts = wildcardScripts(r); scripts == nil {
 			return "only scripts with a usual extension, such as .php, can be listed: name the others in fastcgi.scripts"
 		}
-		if d := r.scope.last("fastcgi_index"); d != nil && d.Arg(0) != "index.php" && c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...) {
+		if d := r.scope.last("fastcgi_index"); d != nil && d.Arg(0) != "index.php" && r.patterns.Overlap(append(r.presentPaths(), ordinaryDirectory)...) {
 			a.Notes = append(a.Notes, note(d, "a directory runs its index.php instead: give it an exact route with a rewrite to this script"))
 		}
-		if name != vPath && !c.Covers(scriptPath, c.presentPaths(r)...) {
+		if name != vPath && !r.patterns.Covers(scriptPath, r.presentPaths()...) {
 			return "the route would also send files that are no scripts: move fastcgi_pass into a location for \\.php$"
 		}
 	}
 	if script == "" {
-		a.Notes = slices.Concat(a.Notes, c.checkScriptNames(r, base, name), c.checkScriptSlash(r, filename, base, name))
+		a.Notes = slices.Concat(a.Notes, checkScriptNames(r, base, name), checkScriptSlash(r, filename, base, name))
 	} else if a.Scripts == nil {
-		c.addScriptName(r, a, script)
+		addScriptName(r, a, script)
 	}
 	a.base, a.Scripts = base, unique(slices.Concat(a.Scripts, scripts))
 	a.files = append(a.files, candidate{path: name, query: r.query, isScript: true})
@@ -188,24 +188,24 @@ var (
 )
 
 // presentPaths returns the patterns that a request's present path matches.
-func (c *converter) presentPaths(r request) []*pattern.Pattern {
+func (r request) presentPaths() []*pattern.Pattern {
 	switch r.uri {
 	case vPath:
-		return []*pattern.Pattern{c.prefix(r.zone), r.pattern}
+		return []*pattern.Pattern{r.zonePaths(), r.pattern}
 	case r.locatedAs:
-		return []*pattern.Pattern{c.pathsOf(r), r.scope.location().re}
+		return []*pattern.Pattern{r.paths(), r.scope.location().re}
 	}
-	return []*pattern.Pattern{c.pathsOf(r)}
+	return []*pattern.Pattern{r.paths()}
 }
 
-// wildcards returns the option scripts for a location in which any script runs. The route's pattern narrows it.
-func (c *converter) wildcards(r request) []string {
-	paths, lead := c.presentPaths(r), r.lead(r.uri)
+// wildcardScripts returns the option scripts for a location in which any script runs. The route's pattern narrows it.
+func wildcardScripts(r request) []string {
+	paths, lead := r.presentPaths(), r.lead(r.uri)
 	dir := pattern.Quote(lead[:strings.LastIndex(lead, "/")+1]) // it may have dots
 	named := func(names, extension string) []*pattern.Pattern {
-		return append(slices.Clip(paths), c.compiled("^("+dir+")?("+names+`|/\.well-known/)*\.`+extension+"$"))
+		return append(slices.Clip(paths), r.patterns.Compiled("^("+dir+")?("+names+`|/\.well-known/)*\.`+extension+"$"))
 	}
-	has := func(names, extension string) bool { return c.Overlap(named(names, extension)...) }
+	has := func(names, extension string) bool { return r.patterns.Overlap(named(names, extension)...) }
 	const plain, dotted = `[^.]`, `[^.]|[^/]\.` // no wildcard matches a name that begins with a dot
 	scripts := []string{"/index.php"}
 	for _, extension := range scriptExtensions {
@@ -216,20 +216,20 @@ func (c *converter) wildcards(r request) []string {
 	switch {
 	case len(scripts) > 1:
 		// Another extension may occur only beside other dots. It does not count after the name of a script.
-		afterScript := c.compiled("(?i)" + anyExtensionOf(scripts[1:]) + `.*\.`)
+		afterScript := r.patterns.Compiled("(?i)" + anyExtensionOf(scripts[1:]) + `.*\.`)
 		for _, extension := range scriptExtensions {
-			if !has(plain, extension) && !c.Covers(afterScript, named(dotted, extension)...) {
+			if !has(plain, extension) && !r.patterns.Covers(afterScript, named(dotted, extension)...) {
 				scripts = append(scripts, "/**/*."+extension)
 			}
 		}
 		return scripts
-	case has(dotted, "php") && c.Covers(phpScript, paths...): // the expression names other dots
+	case has(dotted, "php") && r.patterns.Covers(phpScript, paths...): // the expression names other dots
 		return append(scripts, "/**/*.php")
 	}
 	return nil
 }
 
-func (c *converter) addParams(r request, a *answer) {
+func addParams(r request, a *answer) {
 	if a.Params == nil {
 		a.Params = map[string]string{}
 	}
@@ -238,10 +238,10 @@ func (c *converter) addParams(r request, a *answer) {
 		if r.scope.losesPathInfo() {
 			arg = strings.ReplaceAll(arg, "$fastcgi_path_info", "")
 		}
-		value := r.settled(c.expand(r, arg))
-		written, canBeWritten := c.withPlaceholders(r, value)
+		value := r.settled(r.expand(arg))
+		written, canBeWritten := r.withPlaceholders(value)
 		switch header, isHeader := strings.CutPrefix(strings.ToLower(name), "http_"); {
-		case name == "SCRIPT_FILENAME", name == "SCRIPT_NAME", d != c.paramFor(r, name): // see addScript
+		case name == "SCRIPT_FILENAME", name == "SCRIPT_NAME", d != paramFor(r, name): // see addScript
 		case slices.Contains(ownParams, name+"="+d.Arg(1)):
 		case name == "PATH_INFO" && strings.Contains(arg, "$") && (value == "" || value == unknown("fastcgi_path_info")): // by a variable that set has filled
 		case name == "SERVER_NAME" && value == unknown("server_name"): // scripts get the request's host
@@ -249,7 +249,7 @@ func (c *converter) addParams(r request, a *answer) {
 		case name == "DOCUMENT_ROOT" && value != a.base+"/":
 			a.Notes = append(a.Notes, documentRootNote(r, d, a.base, value))
 		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
-		case c.namesScriptFile(r, arg):
+		case namesScriptFile(r, arg):
 			a.Params[name] = scriptPlaceholder
 		case isFixed(value):
 			if strings.Contains(value, scriptPlaceholder) {
@@ -259,7 +259,7 @@ func (c *converter) addParams(r request, a *answer) {
 		case isHeader && canBeWritten && !isOptional(written) && name == strings.ToUpper(name) && isSetByRoute(header): // scripts get the request's headers under such names
 			a.Request[textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(header, "_", "-"))] = written
 		default:
-			a.Notes = append(a.Notes, note(d, "scripts do not get this value, so remove the line if they do not read it: "+c.lacks(d, value)))
+			a.Notes = append(a.Notes, note(d, "scripts do not get this value, so remove the line if they do not read it: "+r.site.lacks(d, value)))
 			if isHeader { // a client could send it
 				a.Params[name] = ""
 			}
@@ -290,9 +290,9 @@ func (s *scope) losesPathInfo() bool {
 var endsWithScript = pattern.Must(`(?i)\.php$`)
 
 // namesScriptFile reports whether an argument repeats SCRIPT_FILENAME, and that has nothing after the script's name.
-func (c *converter) namesScriptFile(r request, arg string) bool {
+func namesScriptFile(r request, arg string) bool {
 	filename := r.scope.param("SCRIPT_FILENAME")
-	if filename == nil || !strings.Contains(arg, "$") || c.expand(r, arg) != c.expand(r, filename.Arg(1)) {
+	if filename == nil || !strings.Contains(arg, "$") || r.expand(arg) != r.expand(filename.Arg(1)) {
 		return false
 	}
 	splits := r.scope.last("fastcgi_split_path_info") != nil
@@ -303,5 +303,5 @@ func (c *converter) namesScriptFile(r request, arg string) bool {
 		return false
 	}
 	own := r.scope.location().re
-	return own != nil && c.Covers(endsWithScript, own) || c.Covers(endsWithScript, c.pathsOf(r), r.pattern)
+	return own != nil && r.patterns.Covers(endsWithScript, own) || r.patterns.Covers(endsWithScript, r.paths(), r.pattern)
 }

@@ -13,7 +13,7 @@ var ownFile = []string{"$request_filename", "$document_root$uri", "$document_roo
 
 // splitExists tests whether the request names a file, or with -e also a directory. A route can tell that only by looking
 // for the file that it sends or runs. The answer for a missing file then becomes its fallback.
-func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) []answer {
+func splitExists(r request, d *directive, exists, missing, unsure way) []answer {
 	if !slices.Contains(ownFile, d.Arg(1)) || r.scope.alias() != nil && d.Arg(1) != "$request_filename" { // the others append the whole path to an alias
 		return unsure(r)
 	}
@@ -22,14 +22,14 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	switch {
 	case needsFile && strings.HasSuffix(known, "/") && !r.scope.acceptsDirectories(d): // a directory is no file
 		return missing(r)
-	case c.continuesAfterScript(r, d.Arg(1)):
+	case continuesAfterScript(r, d.Arg(1)):
 		return missing(r)
 	case r.isIndex, r.isTakenToExist(d):
 		return exists(r)
-	case !r.onlyFiles && c.passesOnlyIf(r, d):
+	case !r.onlyFiles && passesOnlyIf(r, d):
 		return []answer{r.deny(d, "some paths pass this test and fail try_files, and a route has one test of a file: remove the if or try_files")}
 	case !r.onlyFiles:
-		return c.splitByLookingForFile(r, d, exists, missing)
+		return splitByLookingForFile(r, d, exists, missing)
 	case needsFile && r.noDirAt != r.uri && !r.scope.onlyTestsScript(d): // an earlier test has also let directories pass
 		return unsure(r)
 	}
@@ -56,7 +56,7 @@ func (s *scope) onlyTestsScript(d *directive) bool {
 }
 
 // splitByLookingForFile returns routes that answer with the request's file if they find it, and otherwise as for a missing one.
-func (c *converter) splitByLookingForFile(r request, d *directive, exists, missing way) (answers []answer) {
+func splitByLookingForFile(r request, d *directive, exists, missing way) (answers []answer) {
 	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
 	if needsFile {
 		found.noDirAt = r.uri
@@ -76,13 +76,13 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		}
 		for _, second := range others {
 			switch {
-			case c.opensTestedFile(r, first):
+			case opensTestedFile(r, first):
 				if !needsFile && first.from.skipsDirectories() {
 					second = r.checkSkippedDirectory(d, first.from, second)
 				}
-				answers = append(answers, c.orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
+				answers = append(answers, orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
 				continue
-			case c.rejectsMore(first, []answer{second}):
+			case rejectsMore(first, []answer{second}):
 				denial := r.deny(d, fmt.Sprintf("a file that exists gets the rules of line %d, and a missing one does not", first.At.Line)+writeTry)
 				denial.Pattern, denial.When = second.Pattern, second.When
 				second = denial
@@ -117,8 +117,8 @@ func rejectAll(d *directive, refusal answer, others []answer) answer {
 }
 
 // opensTestedFile reports whether an answer sends or runs what a test has found for a request.
-func (c *converter) opensTestedFile(r request, a answer) bool {
-	if len(a.files) == 0 || a.runsOtherScript || a.uri != r.uri || a.root != c.rootOf(r) || a.from.alias() != r.scope.alias() {
+func opensTestedFile(r request, a answer) bool {
+	if len(a.files) == 0 || a.runsOtherScript || a.uri != r.uri || a.root != r.root() || a.from.alias() != r.scope.alias() {
 		return false
 	}
 	tries := a.from.own["try_files"]

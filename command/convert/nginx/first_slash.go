@@ -18,29 +18,29 @@ const writeFirstSlash = `write the slash yourself, as in "^/api/(.*)" with "/$1"
 var firstCapture = regexp.MustCompile(`^\$\{(\d+)\}`)
 
 // forwardValid forwards requests, and reports those whose new path has no first slash.
-func (c *converter) forwardValid(r request, guards draft.Guards, forward func(request) answer) []answer {
+func forwardValid(r request, guards draft.Guards, forward func(request) answer) []answer {
 	report := func(result string) request {
 		text := "where the new path has no first slash, nginx makes no valid request, and Rondel " + result + ": " + writeFirstSlash
 		return r.with(note(cmp.Or(r.cause, r.scope.d), text))
 	}
 	switch {
-	case r.cause != nil && r.cause.Name == "proxy_pass" && (r.uri == "" || c.mayBeEmpty(r)):
-		return c.forwardEmptyCapture(r, forward)
+	case r.cause != nil && r.cause.Name == "proxy_pass" && (r.uri == "" || mayBeEmpty(r)):
+		return forwardEmptyCapture(r, forward)
 	case isFixed(r.uri) && !strings.HasPrefix(r.uri, "/"):
 		a := report("responds with 404").respond(404)
-		a.Guards, a.Hint, a.dir, a.isInvalid = guards, a.Hint+"-invalid", fixedDir(c.rootOf(r)+"/"), true
-		c.addHeaders(r, &a)
+		a.Guards, a.Hint, a.dir, a.isInvalid = guards, a.Hint+"-invalid", fixedDir(r.root()+"/"), true
+		addHeaders(r, &a)
 		return []answer{a}
 	case strings.HasPrefix(r.uri, vRest): // the client's path had a slash there, so it has met the rules
 		return []answer{forward(report("adds one"))}
-	case c.mayLackFirstSlash(r), c.mayBeEmpty(r):
+	case mayLackFirstSlash(r), mayBeEmpty(r):
 		return []answer{forward(report("responds with 400"))}
 	}
 	return []answer{forward(r)}
 }
 
 // forwardEmptyCapture is forwardValid for a proxy_pass whose path may be empty. nginx accepts that as a URL without a path.
-func (c *converter) forwardEmptyCapture(r request, forward func(request) answer) []answer {
+func forwardEmptyCapture(r request, forward func(request) answer) []answer {
 	withSlash := func(r request) answer {
 		r.uri = cmp.Or(r.uri, "/")
 		a := forward(r.with(note(r.cause, "if the capture is empty, the application gets /, where nginx may send the client's path: write a slash before the capture")))
@@ -49,13 +49,13 @@ func (c *converter) forwardEmptyCapture(r request, forward func(request) answer)
 		}
 		return a
 	}
-	if c.Covers(slashOrEnd, c.textsOf(r, "/x"+r.uri)) {
+	if r.patterns.Covers(slashOrEnd, r.textsOf("/x"+r.uri)) {
 		return []answer{withSlash(r)}
 	}
 	others := forward(r.with(note(r.cause, "a request gets 400 if its new path has no first slash: "+writeFirstSlash)))
-	n, _ := c.leadingCapture(r)
+	n, _ := leadingCapture(r.patterns, r.pattern, r.uri)
 	empty := r.pattern.WithGroup(n, emptyGroup(r.pattern, n))
-	if firstCapture.FindString(r.uri) != r.uri || empty == nil || c.Overlap(empty, r.pattern.WithGroup(n, ".+")) { // no pattern has just those requests
+	if firstCapture.FindString(r.uri) != r.uri || empty == nil || r.patterns.Overlap(empty, r.pattern.WithGroup(n, ".+")) { // no pattern has just those requests
 		return []answer{others}
 	}
 	r.pattern = empty
@@ -64,12 +64,12 @@ func (c *converter) forwardEmptyCapture(r request, forward func(request) answer)
 
 // checkScriptSlash reports a SCRIPT_FILENAME whose capture may continue the name of its directory. An alias has zones for that.
 // Such a request gets 404. After a rewrite that is only advice, since nginx responds alike unless there is such a neighbour.
-func (c *converter) checkScriptSlash(r request, filename *directive, base, name string) []draft.Note {
-	if r.scope.alias() != nil || strings.HasSuffix(base, "/") || c.rootKeepsSlash(r) {
+func checkScriptSlash(r request, filename *directive, base, name string) []draft.Note {
+	if r.scope.alias() != nil || strings.HasSuffix(base, "/") || r.rootKeepsSlash() {
 		return nil
 	}
 	isRewritten := r.uri != vPath
-	if r.uri = name; !strings.HasPrefix(name, vRest) && !c.mayLackFirstSlash(r) {
+	if r.uri = name; !strings.HasPrefix(name, vRest) && !mayLackFirstSlash(r) {
 		return nil
 	}
 	n := note(filename, "where the capture has no first slash, nginx looks for the script beside "+base+", and Rondel does not: "+writeFirstSlash)
@@ -77,42 +77,42 @@ func (c *converter) checkScriptSlash(r request, filename *directive, base, name 
 	return []draft.Note{n}
 }
 
-// leadingCapture returns the number of the capture that the present path begins with, or 0, and a pattern for its values after "/x".
-func (c *converter) leadingCapture(r request) (n int, values *pattern.Pattern) {
-	found := firstCapture.FindStringSubmatch(r.uri)
-	if found == nil || r.pattern == nil {
+// leadingCapture returns the number of the capture that a template begins with, or 0, and a pattern for its values after "/x".
+func leadingCapture(patterns *pattern.Comparer, p *pattern.Pattern, template string) (n int, values *pattern.Pattern) {
+	found := firstCapture.FindStringSubmatch(template)
+	if found == nil || p == nil {
 		return 0, nil
 	}
 	n, _ = strconv.Atoi(found[1]) // it has only digits
-	return n, c.compiled("^/x" + r.pattern.Group(n) + "$")
+	return n, patterns.Compiled("^/x" + p.Group(n) + "$")
 }
 
 // mayLackFirstSlash reports whether the present path begins with a capture that may begin with another character.
-func (c *converter) mayLackFirstSlash(r request) bool {
-	n, values := c.leadingCapture(r)
-	return n > 0 && !c.Covers(slashOrEnd, values) && c.mayCapture(r, n, "[^/].*")
+func mayLackFirstSlash(r request) bool {
+	n, values := leadingCapture(r.patterns, r.pattern, r.uri)
+	return n > 0 && !r.patterns.Covers(slashOrEnd, values) && mayCapture(r, n, "[^/].*")
 }
 
 // mayCapture reports whether a capture may match an expression for some of these requests, as far as their location leaves that open.
-func (c *converter) mayCapture(r request, n int, expression string) bool {
-	zone := c.prefix(r.zone)
-	own := cmp.Or(c.AtStart(zone, r.pattern), r.pattern)
-	return c.Overlap(zone, r.pattern, own.WithGroup(n, expression))
+func mayCapture(r request, n int, expression string) bool {
+	zone := r.zonePaths()
+	own := cmp.Or(r.patterns.AtStart(zone, r.pattern), r.pattern)
+	return r.patterns.Overlap(zone, r.pattern, own.WithGroup(n, expression))
 }
 
 // beginsWithSlash reports whether a template begins with one of a pattern's captures that always has a first slash.
-func (c *converter) beginsWithSlash(p *pattern.Pattern, template string) bool {
-	n, values := c.leadingCapture(request{uri: template, pattern: p})
-	return n > 0 && c.Covers(c.prefix("/x/"), values)
+func beginsWithSlash(patterns *pattern.Comparer, p *pattern.Pattern, template string) bool {
+	n, values := leadingCapture(patterns, p, template)
+	return n > 0 && patterns.Covers(patterns.Prefix("/x/"), values)
 }
 
 // mayBeEmpty reports whether the present path begins with a capture that may be empty, and need not go on with a slash.
-func (c *converter) mayBeEmpty(r request) bool {
-	n, values := c.leadingCapture(r)
-	if n == 0 || !values.Matches("/x") || !c.mayCapture(r, n, emptyGroup(r.pattern, n)) {
+func mayBeEmpty(r request) bool {
+	n, values := leadingCapture(r.patterns, r.pattern, r.uri)
+	if n == 0 || !values.Matches("/x") || !mayCapture(r, n, emptyGroup(r.pattern, n)) {
 		return false
 	}
-	return !c.Covers(c.prefix("/x/"), c.textsOf(r, "/x"+firstCapture.ReplaceAllString(r.uri, "")))
+	return !r.patterns.Covers(r.patterns.Prefix("/x/"), r.textsOf("/x"+firstCapture.ReplaceAllString(r.uri, "")))
 }
 
 // emptyGroup returns the expression for a capture that is empty. A final ".*" is so only at the end of the path.

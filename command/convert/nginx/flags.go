@@ -39,37 +39,37 @@ func nameOf(variable string) string { return strings.ToLower(strings.Trim(variab
 var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)`)
 
 // findUses notes how variables are spelled, which the file defines, and which are no flags.
-func (c *converter) findUses(block []*directive) {
+func (rd *reader) findUses(block []*directive) {
 	for _, d := range block {
 		for _, group := range namedGroup.FindAllStringSubmatch(d.Name+" "+strings.Join(d.Args, " "), -1) { // a map's key is a name
-			c.isUsed[nameOf(group[1])], c.definedBy[nameOf(group[1])] = true, d.Name
+			rd.site.isUsed[nameOf(group[1])], rd.site.definedBy[nameOf(group[1])] = true, d.Name
 		}
 		for i, arg := range d.Args {
 			isName := i == 0 && (d.Name == "set" || d.Name == "if") || i == 1 && d.Name == "map"
 			for _, written := range variable.FindAllString(arg, -1) {
-				c.spellings[usualName(written)] = written
-				c.isUsed[nameOf(written)] = c.isUsed[nameOf(written)] || !isName || written != arg
+				rd.site.spellings[usualName(written)] = written
+				rd.site.isUsed[nameOf(written)] = rd.site.isUsed[nameOf(written)] || !isName || written != arg
 			}
 		}
 		if d.Name == "map" || d.Name == "geo" || d.Name == "split_clients" {
-			c.definedBy[nameOf(d.Arg(max(len(d.Args)-1, 0)))] = d.Name
+			rd.site.definedBy[nameOf(d.Arg(max(len(d.Args)-1, 0)))] = d.Name
 		}
 		if strings.HasSuffix(d.Name, "_set") || strings.HasPrefix(d.Name, "set_") { // as auth_request_set and set_by_lua
-			c.definedBy[nameOf(d.Arg(0))] = d.Name
+			rd.site.definedBy[nameOf(d.Arg(0))] = d.Name
 		}
 		if d.Name == "location" || d.Name == "rewrite" || d.Name == "return" {
-			c.answeringLines++
+			rd.site.answeringLines++
 		}
-		c.findLiterals(d)
-		c.findUses(d.Block)
+		rd.findLiterals(d)
+		rd.findUses(d.Block)
 	}
 }
 
 // setsFlags reports whether an if does nothing but set flags.
-func (c *converter) setsFlags(r request, st *step) bool {
+func setsFlags(r request, st *step) bool {
 	isOther := func(d *directive) bool {
 		name := nameOf(d.Arg(0))
-		return d.Name != "set" || c.isUsed[name] || strings.Contains(d.Arg(1), "$") || name == "args" || name == "limit_rate"
+		return d.Name != "set" || r.site.isUsed[name] || strings.Contains(d.Arg(1), "$") || name == "args" || name == "limit_rate"
 	}
 	// In a location, the last if that holds also replaces the location's try_files, and the directives of the other blocks.
 	hasDirectives := func(o *step) bool { return o.body != nil && len(o.body.script.steps) < len(o.d.Block) }
@@ -78,11 +78,11 @@ func (c *converter) setsFlags(r request, st *step) bool {
 }
 
 // withSettings gives the flags of an if their values for the requests in which a part passes a list.
-func (c *converter) withSettings(r request, st *step, part string, list draft.List) request {
+func withSettings(r request, st *step, part string, list draft.List) request {
 	for _, d := range st.d.Block {
 		name := nameOf(d.Arg(0))
 		settings := &flagSetting{setting{part: part, list: list, value: d.Arg(1)}, r.settings[name]}
-		r = r.set(name, c.baseValue(r, name))
+		r = r.set(name, baseValue(r, name))
 		r.settings = maps.Clone(r.settings)
 		if r.settings == nil {
 			r.settings = map[string]*flagSetting{}
@@ -96,8 +96,8 @@ func (c *converter) withSettings(r request, st *step, part string, list draft.Li
 var isOfNginx = regexp.MustCompile(`^(arg|cookie|http|sent|upstream|geoip)_|^invalid_referer$|_browser$`)
 
 // baseValue returns what a flag has before its settings. One that was never set is empty.
-func (c *converter) baseValue(r request, name string) string {
-	if value := c.valueOf(r, name); value != unknown(name) || c.maps[name] != nil || isOfNginx.MatchString(name) {
+func baseValue(r request, name string) string {
+	if value := r.valueOf(name); value != unknown(name) || r.site.maps[name] != nil || isOfNginx.MatchString(name) {
 		return value
 	}
 	return ""
@@ -105,12 +105,12 @@ func (c *converter) baseValue(r request, name string) string {
 
 // isUnset reports whether a variable without a value is empty, because only a set in another branch defines it. That holds
 // for headers and URLs. A condition may be a guard, so there the variable stays unknown: a file that the converter does not see may define it.
-func (c *converter) isUnset(r request, name string) bool {
+func isUnset(r request, name string) bool {
 	d := r.server.firstSets[name]
-	if !r.isAnswered || d == nil || c.definedBy[name] != "" || isOfNginx.MatchString(name) {
+	if !r.isAnswered || d == nil || r.site.definedBy[name] != "" || isOfNginx.MatchString(name) {
 		return false
 	}
-	c.out.Notes = append(c.out.Notes, remark(d, d.Arg(0)+" is empty for requests that meet no set: if a map or geo in another file defines it too, include that file"))
+	r.conv.log.Remark(d, d.Arg(0)+" is empty for requests that meet no set: if a map or geo in another file defines it too, include that file")
 	return true
 }
 
@@ -121,12 +121,12 @@ func (r request) answered() request {
 }
 
 // hasCaptures reports whether a text has a variable that an expression may set.
-func (c *converter) hasCaptures(text string) bool {
-	return slices.ContainsFunc(namesIn(text), func(name string) bool { return isCapture(name) || c.definedBy[name] != "" })
+func (all *Site) hasCaptures(text string) bool {
+	return slices.ContainsFunc(namesIn(text), func(name string) bool { return isCapture(name) || all.definedBy[name] != "" })
 }
 
 // splitSettings tests a variable that has the value of its first setting that holds. The last one always does.
-func (c *converter) splitSettings(r request, name string, settings []setting, t test, then, otherwise, unsure way) []answer {
+func splitSettings(r request, name string, settings []setting, t test, then, otherwise, unsure way) []answer {
 	var branches []branch
 	lastKey := ""
 	for _, s := range settings {
@@ -136,17 +136,17 @@ func (c *converter) splitSettings(r request, name string, settings []setting, t 
 			next = func(r request) []answer {
 				value := s.value
 				if !s.isTemplate {
-					r = c.rawCaptured(r, s.part, s.test)
-					value = c.expand(r, value)
+					r = r.rawCaptured(s.part, s.test)
+					value = r.expand(value)
 				}
-				return c.compare(r.set(name, value), value, t, then, otherwise, unsure)
+				return splitByTest(r.set(name, value), value, t, then, otherwise, unsure)
 			}
-			if key = "passes"; !known || c.isUsed[name] {
+			if key = "passes"; !known || r.site.isUsed[name] {
 				key = "is " + s.value
 			}
 		}
 		n := len(branches) - 1
-		if n >= 0 && key == lastKey && !c.hasCaptures(key) && s.part == branches[n].part && s.list != nil {
+		if n >= 0 && key == lastKey && !r.site.hasCaptures(key) && s.part == branches[n].part && s.list != nil {
 			if s.test == (test{}) && s.list.HasNoException() { // the lines of a flag come last first
 				branches[n].list = slices.Concat(s.list, branches[n].list)
 			} else {
@@ -165,5 +165,5 @@ func (c *converter) splitSettings(r request, name string, settings []setting, t 
 	if len(branches) > maxEntries {
 		return unsure(r)
 	}
-	return c.splitRaw(r, branches, otherwise, unsure)
+	return splitRaw(r, branches, otherwise, unsure)
 }

@@ -22,11 +22,11 @@ func isHeader(name, value string) bool {
 	return isToken(name) && !strings.ContainsFunc(value, unicode.IsControl)
 }
 
-func (c *converter) whyNoHeader(d *directive, value string) string {
+func (all *Site) whyNoHeader(d *directive, value string) string {
 	if isFixed(value) {
 		return "it has no valid name or value"
 	}
-	return c.lacks(d, value)
+	return all.lacks(d, value)
 }
 
 // ownPlaceholders are the placeholders of headers that have no name, by their marks.
@@ -35,9 +35,9 @@ var ownPlaceholders = map[string]string{
 }
 
 // withPlaceholders writes a template as the value of a header. It reports whether that is possible.
-func (c *converter) withPlaceholders(r request, template string) (string, bool) {
+func (r request) withPlaceholders(template string) (string, bool) {
 	value := mark.ReplaceAllStringFunc(r.settled(template), func(found string) string {
-		if part := c.rawPart(r, found); strings.Contains(part, ":") {
+		if part := r.rawPart(found); strings.Contains(part, ":") {
 			return "{" + part + "}"
 		}
 		return cmp.Or(ownPlaceholders[found], found)
@@ -80,23 +80,23 @@ var concernsCaches = regexp.MustCompile(`(?i)cache-control$|^(expires|surrogate-
 var lineBreak = regexp.MustCompile(`\s*[\n\t]\s*`)
 
 // addHeaders adds the response headers of add_header, expires and default_type.
-func (c *converter) addHeaders(r request, a *answer) {
+func addHeaders(r request, a *answer) {
 	r, a.headers = r.answered(), map[string]string{}
 	isError := a.Status >= 400
 	if isUTF8(r.scope.last("charset").Arg(0)) && a.Status < 300 {
 		a.Charset = "utf-8"
 	}
 	for _, d := range r.scope.all("add_header") {
-		name, value := headerName(a.headers, d.Arg(0)), lineBreak.ReplaceAllString(r.settled(c.expand(r, d.Arg(1))), " ")
-		if _, m := c.mapOf(value); m.onlyOmitsForStatuses() {
+		name, value := headerName(a.headers, d.Arg(0)), lineBreak.ReplaceAllString(r.settled(r.expand(d.Arg(1))), " ")
+		if _, m := r.site.mapOf(value); m.onlyOmitsForStatuses() {
 			value = m.otherwise
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("responses get this header also with the statuses of line %d: let the application set it if that matters", m.d.Line)))
 		}
-		written, ok := c.withPlaceholders(r, value)
+		written, ok := r.withPlaceholders(value)
 		switch earlier := a.headers[name]; {
 		case value == "", isError && d.Arg(2) != "always", slices.Contains(fixedHeaders, strings.ToLower(name)):
 		case !ok || !isHeader(name, written):
-			a.Notes = append(a.Notes, note(d, "responses do not get this header: "+c.whyNoHeader(d, value)))
+			a.Notes = append(a.Notes, note(d, "responses do not get this header: "+r.site.whyNoHeader(d, value)))
 		case a.Service != "" && strings.EqualFold(name, "Set-Cookie"):
 			a.Notes = append(a.Notes, note(d, "responses do not get this cookie, because it would replace those of the application: let the application set it"))
 		case earlier != "" && (isOptional(earlier) || isOptional(written)):
@@ -122,7 +122,7 @@ func (c *converter) addHeaders(r request, a *answer) {
 		}
 	}
 	if r.scope.isOn("expires") && !isError {
-		c.addExpires(r, a)
+		addExpires(r, a)
 	}
 }
 
@@ -149,10 +149,10 @@ func cacheControl(maxAge string) string {
 	return fmt.Sprintf("max-age=%.0f", age.Seconds())
 }
 
-func (c *converter) addExpires(r request, a *answer) {
+func addExpires(r request, a *answer) {
 	const tenYears = 3650 * 24 * time.Hour
 	d := r.scope.last("expires")
-	value := c.expand(r, d.Arg(0))
+	value := r.expand(d.Arg(0))
 	age, ok := parseDuration(strings.TrimLeft(value, "+-"))
 	if value == "max" {
 		age, ok = tenYears, true

@@ -19,16 +19,16 @@ type hidden struct {
 }
 
 // hiddenBy returns the paths of those steps of a scope that rewrite. around matches at least the paths that reach them, or is nil.
-func (c *converter) hiddenBy(s *scope, steps []*step, around *pattern.Pattern) (list []hidden) {
+func hiddenBy(patterns *pattern.Comparer, s *scope, steps []*step, around *pattern.Pattern) (list []hidden) {
 	for _, st := range steps {
 		if st.d.Name != "rewrite" || st.redirectStatus() != 0 || st.isForMissingFiles {
 			continue
 		}
 		paths := st.paths()
-		if around != nil && c.Covers(paths, around) {
+		if around != nil && patterns.Covers(paths, around) {
 			paths = around
 		} else if around != nil {
-			paths = cmp.Or(c.Both(nil, around, paths), paths)
+			paths = cmp.Or(patterns.Both(nil, around, paths), paths)
 		}
 		l := s.location()
 		if hasPrefix(paths) || hasPrefix(l.re) || len(l.prefixAround()) > len("/") && !strings.HasPrefix(l.path, "@") {
@@ -39,14 +39,6 @@ func (c *converter) hiddenBy(s *scope, steps []*step, around *pattern.Pattern) (
 }
 
 func hasPrefix(p *pattern.Pattern) bool { return p != nil && len(p.Lead) > len("/") }
-
-// hideForLocation keeps the files hidden that the rewrites of a location hide, although the location is left out.
-func (c *converter) hideForLocation(l *scope) {
-	for _, h := range c.hiddenBy(l, l.script.steps, l.re) {
-		h.location = l
-		l.server.hidden = append(l.server.hidden, h)
-	}
-}
 
 // concerns reports whether the requests that get a location may get the rewrite in nginx.
 func (h hidden) concerns(chosen *scope) bool {
@@ -67,17 +59,17 @@ func (h hidden) concerns(chosen *scope) bool {
 }
 
 // hideFiles denies the requests for which one of the answers may send a file at a hidden path.
-func (c *converter) hideFiles(r request, list []hidden, answers []answer) []answer {
+func hideFiles(r request, list []hidden, answers []answer) []answer {
 	if r.isTrial {
 		return answers
 	}
 	for _, h := range list {
 		var changed []answer
 		for _, a := range answers {
-			if c.sendsHidden(r, h, a) {
+			if sendsHidden(r, h, a) {
 				denial := a.denied(h.d, "those for the files at the paths that this line may rewrite, because nginx does not send them: add a route for those that should be public")
 				if denial.Hint += "-hidden"; r.uri == vPath && !r.exact {
-					denial.Pattern = cmp.Or(c.Both(c.prefix(r.zone), a.Pattern, h.paths), a.Pattern)
+					denial.Pattern = cmp.Or(r.patterns.Both(r.zonePaths(), a.Pattern, h.paths), a.Pattern)
 				}
 				changed = append(changed, denial)
 			}
@@ -89,18 +81,18 @@ func (c *converter) hideFiles(r request, list []hidden, answers []answer) []answ
 }
 
 // sendsHidden reports whether an answer may send the file at one of the hidden paths.
-func (c *converter) sendsHidden(r request, h hidden, a answer) bool {
+func sendsHidden(r request, h hidden, a answer) bool {
 	if a.Status != 0 || !slices.ContainsFunc(a.files, candidate.hasPath) {
 		return false
 	}
 	if r.uri != vPath { // an earlier line has given them another path
-		return a.uri == r.uri && h.location == nil && !r.isIndex && c.Overlap(h.paths, c.pathsOf(r))
+		return a.uri == r.uri && h.location == nil && !r.isIndex && r.patterns.Overlap(h.paths, r.paths())
 	}
 	paths := a.Pattern
 	if r.exact {
 		paths = pattern.Exact(r.zone)
 	}
-	return !a.isRewritten && h.concerns(a.first) && c.Overlap(c.prefix(r.zone), paths, h.paths)
+	return !a.isRewritten && h.concerns(a.first) && r.patterns.Overlap(r.zonePaths(), paths, h.paths)
 }
 
 // hasPath reports whether a candidate depends on the request's path.

@@ -24,7 +24,7 @@ func (a answer) wildcardEndings() (endings []string) {
 }
 
 // denyIdleScripts adds the denials to the answers of a server's zones.
-func (c *converter) denyIdleScripts(zones []*draft.Zone, answers [][]answer) {
+func denyIdleScripts(patterns *pattern.Comparer, zones []*draft.Zone, answers [][]answer) {
 	var endings, running []string
 	byPrefix := map[string][]answer{}
 	for i, z := range zones {
@@ -43,11 +43,11 @@ func (c *converter) denyIdleScripts(zones []*draft.Zone, answers [][]answer) {
 			prefix = prefix[:len(prefix)-1]
 		}
 		for _, ending := range endings {
-			isFoundNearby := slices.ContainsFunc(byPrefix[prefix], func(o answer) bool { return c.findsScriptsByClientsPath(o, ending) })
+			isFoundNearby := slices.ContainsFunc(byPrefix[prefix], func(o answer) bool { return findsScriptsByClientsPath(o, ending) })
 			var out []answer
 			for _, a := range answers[i] {
-				if denial, isNeeded := c.denialFor(a, out, ending, isFoundNearby); isNeeded {
-					out = c.withDenial(append(out, a), denial, running)
+				if denial, isNeeded := denialFor(a, out, ending, isFoundNearby); isNeeded {
+					out = withDenial(append(out, a), denial, running)
 				} else {
 					out = append(out, a)
 				}
@@ -68,37 +68,37 @@ func (a answer) fixedScripts() (scripts []string) {
 }
 
 // findsScriptsByClientsPath reports whether an answer's route may run scripts with an ending as an index, or with PATH_INFO.
-func (c *converter) findsScriptsByClientsPath(a answer, ending string) bool {
+func findsScriptsByClientsPath(a answer, ending string) bool {
 	switch {
 	case !slices.Contains(a.wildcardEndings(), ending), !strings.HasPrefix(a.uri, vPath):
 		return false
 	case a.runsNamedScript():
-		return a.from.testsPathInfoToo() && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo)
+		return a.from.testsPathInfoToo() && a.patterns.Overlap(a.zonePaths(), a.Pattern, withPathInfo)
 	}
 	return true
 }
 
 // denialFor returns the denial for an answer's idle scripts with an ending. isFoundNearby says that a route of its zone finds such scripts by the client's path.
-func (c *converter) denialFor(a answer, earlier []answer, ending string, isFoundNearby bool) (denial answer, isNeeded bool) {
-	detours := a.first.detoursTo(ending)
+func denialFor(a answer, earlier []answer, ending string, isFoundNearby bool) (denial answer, isNeeded bool) {
+	detours := a.found.detoursTo(a.first, ending)
 	runsInOwnRoute := slices.Contains(a.wildcardEndings(), ending) && !a.mayRunUploads() && slices.ContainsFunc(a.files, candidate.isOwnFile)
 	// An earlier route may take "/a.php/b" although this answer has "/a.php".
 	takesTheirPathInfo := func(o answer) bool {
-		return o.runsNamedScript() && c.findsScriptsByClientsPath(o, ending) && c.matchesByPathInfo(o)
+		return o.runsNamedScript() && findsScriptsByClientsPath(o, ending) && matchesByPathInfo(o)
 	}
 	switch {
 	case !isFoundNearby && detours == nil: // no route could run them
 		return answer{}, false
-	case !c.hasIdleScripts(a, ending, earlier):
+	case !hasIdleScripts(a, ending, earlier):
 		return answer{}, false
-	case !runsInOwnRoute && detours == nil && c.getsOtherNames(a, ending) && !slices.ContainsFunc(earlier, takesTheirPathInfo): // no other route gets a request for them
+	case !runsInOwnRoute && detours == nil && getsOtherNames(a, ending) && !slices.ContainsFunc(earlier, takesTheirPathInfo): // no other route gets a request for them
 		return answer{}, false
 	}
-	denial = answer{zone: a.zone, exact: a.exact, from: a.from, first: a.first}
+	denial = answer{patterns: a.patterns, found: a.found, zone: a.zone, exact: a.exact, from: a.from, first: a.first}
 	denial.At, denial.Cites, denial.Hint, denial.Status = a.At, a.Cites, a.Hint+"-scripts", 403
 	which, remedy := "its scripts", "remove the route if they may run"
 	if !a.exact {
-		if denial.Pattern = c.scriptsAmong(a, ending); denial.Pattern == nil {
+		if denial.Pattern = scriptsAmong(a, ending); denial.Pattern == nil {
 			denial.Pattern, remedy = a.Pattern, "the route may deny the location's other files too, so limit its pattern to scripts"
 		}
 	}
@@ -121,12 +121,12 @@ func indirectTarget(extension string) string {
 
 // withDenial puts a denial before the last answer. An earlier route is an exception to a denial, so the denial also goes before each
 // answer that takes the same scripts under a condition. The scripts in running keep their answers as such exceptions.
-func (c *converter) withDenial(answers []answer, denial answer, running []string) (out []answer) {
+func withDenial(answers []answer, denial answer, running []string) (out []answer) {
 	if denial.exact && slices.Contains(running, denial.zone) {
 		return answers
 	}
 	for i, a := range answers {
-		if i < len(answers)-1 && !c.wouldExempt(a, denial) {
+		if i < len(answers)-1 && !wouldExempt(a, denial) {
 			out = append(out, a)
 			continue
 		}
@@ -149,7 +149,7 @@ func (c *converter) withDenial(answers []answer, denial answer, running []string
 }
 
 // wouldExempt reports whether an earlier answer would keep a denial from holding for scripts that it does not run either.
-func (c *converter) wouldExempt(a, denial answer) bool {
+func wouldExempt(a, denial answer) bool {
 	switch {
 	case !a.hasCondition(): // it has a denial of its own if it needs one
 		return false
@@ -158,50 +158,50 @@ func (c *converter) wouldExempt(a, denial answer) bool {
 	case !a.exact && a.Pattern == nil: // it also gets the requests for the other names
 		return false
 	}
-	return c.Overlap(c.prefix(a.zone), a.Pattern, denial.Pattern)
+	return a.patterns.Overlap(a.zonePaths(), a.Pattern, denial.Pattern)
 }
 
 // hasIdleScripts reports whether an answer takes scripts with an ending, and neither runs nor rejects them.
-func (c *converter) hasIdleScripts(a answer, ending string, earlier []answer) bool {
-	named := c.compiled(pattern.Quote(ending) + "$")
+func hasIdleScripts(a answer, ending string, earlier []answer) bool {
+	named := a.patterns.Compiled(pattern.Quote(ending) + "$")
 	switch {
 	case a.Status >= 400, a.runsNamedScript():
 		return false
 	case a.hasCondition(): // a later answer has the other requests for the same scripts, and may run them
 		return false
-	case a.exact && !named.Matches(a.zone), !a.exact && !c.Overlap(c.prefix(a.zone), a.Pattern, named):
+	case a.exact && !named.Matches(a.zone), !a.exact && !a.patterns.Overlap(a.zonePaths(), a.Pattern, named):
 		return false
 	}
-	return !c.getsNoScripts(a, named, earlier)
+	return !getsNoScripts(a, named, earlier)
 }
 
 // getsOtherNames reports whether an answer also gets the requests for its scripts' directories, and those with PATH_INFO.
-func (c *converter) getsOtherNames(a answer, ending string) bool {
+func getsOtherNames(a answer, ending string) bool {
 	if a.Pattern == nil {
 		return !a.exact
 	}
 	gets := func(names, script string) bool {
-		paths := c.compiled(names).Origins(script, a.zone, a.Pattern)
-		return paths != nil && c.Covers(a.Pattern, c.prefix(a.zone), paths)
+		paths := a.patterns.Compiled(names).Origins(script, a.zone, a.Pattern)
+		return paths != nil && a.patterns.Covers(a.Pattern, a.zonePaths(), paths)
 	}
 	return gets("^(.*)/$", "${1}/index"+path.Ext(ending)) && gets("^(.*)"+pattern.Quote(ending)+"/", "${1}"+ending)
 }
 
 // scriptsAmong returns a pattern for the paths of an answer that have an ending, and for none of another location, whose scripts may
 // have to run. It returns nil if it finds no such pattern, as for an expression with \b.
-func (c *converter) scriptsAmong(a answer, ending string) *pattern.Pattern {
-	zone, all := c.prefix(a.zone), c.compiled(pattern.Quote(ending)+"$")
+func scriptsAmong(a answer, ending string) *pattern.Pattern {
+	zone, all := a.zonePaths(), a.patterns.Compiled(pattern.Quote(ending)+"$")
 	switch {
 	case a.Pattern == nil:
 		return all
-	case c.Covers(c.compiled(pattern.Quote(path.Ext(ending))+"$"), zone, a.Pattern):
+	case a.patterns.Covers(a.patterns.Compiled(pattern.Quote(path.Ext(ending))+"$"), zone, a.Pattern):
 		return a.Pattern
 	}
-	found := c.compiled("^(.*)"+all.Source).Origins("${1}"+ending, a.zone, a.Pattern) // it may match too much
-	if found != nil && c.Covers(a.Pattern, zone, found) {
+	found := a.patterns.Compiled("^(.*)"+all.Source).Origins("${1}"+ending, a.zone, a.Pattern) // it may match too much
+	if found != nil && a.patterns.Covers(a.Pattern, zone, found) {
 		return found
 	}
-	return c.Both(zone, a.Pattern, all)
+	return a.patterns.Both(zone, a.Pattern, all)
 }
 
 func (a answer) hasCondition() bool { return draft.Key(a.When) != draft.Key(draft.When{}) }

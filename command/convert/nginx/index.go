@@ -12,16 +12,16 @@ import (
 var noIndex = []string{draft.NoIndex}
 
 // addDirectory adds the candidate for a directory. With redirect_directories, the proxy adds a missing final slash whatever the index is.
-func (c *converter) addDirectory(r request, a answer, uri, dir string) answer {
+func addDirectory(r request, a answer, uri, dir string) answer {
 	f := candidate{path: joinFile(dir, "/")}
-	if c.lacksSlash(r, uri) {
+	if r.lacksSlash(uri) {
 		if isFixed(dir) { // only a candidate with a placeholder has the slash added
 			f.path += vRest + "/"
 		}
 		a.files = append(a.files, f)
 		return a
 	}
-	a = c.addIndex(r, a, uri, dir)
+	a = addIndex(r, a, uri, dir)
 	if a.Status == 0 && uri == vPath && !r.exact && !slices.Contains(a.files, f) {
 		a.files, a.index = append(a.files, f), noIndex
 	}
@@ -29,10 +29,10 @@ func (c *converter) addDirectory(r request, a answer, uri, dir string) answer {
 }
 
 // addIndex adds the candidates for a directory's index, which nginx answers in the location of its own path.
-func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
+func addIndex(r request, a answer, uri, dir string) answer {
 	names, d := r.scope.indexes()
 	a.index = nil
-	if c.joinsIndexWithoutSlash(r, uri) {
+	if joinsIndexWithoutSlash(r, uri) {
 		a.Notes = append(a.Notes, note(r.scope.last("root"), "the directory has no index, where nginx looks for "+r.settled(dir)+names[0]+": end the alias with a slash"))
 		return a
 	}
@@ -46,10 +46,10 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		var answers []answer
 		if !r.isIndex {
 			var conditions []draft.When
-			answers, conditions = c.indexAnswers(r, d, uri, name)
+			answers, conditions = indexAnswers(r, d, uri, name)
 			a.indexConditions = slices.Concat(a.indexConditions, conditions)
 		}
-		a.Notes = append(a.Notes, c.checkIndexLocations(r, d, name, answers)...)
+		a.Notes = append(a.Notes, checkIndexLocations(r, d, name, answers)...)
 		isMissing, isPHP := true, strings.HasSuffix(name, ".php")
 		responds := len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == notKept })
 		testedElsewhere := slices.IndexFunc(answers, func(index answer) bool {
@@ -62,13 +62,13 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			a.Notes = append(a.Notes, doubtsOf(answers[unguarded], name+" and later names count as missing")...)
 			return a
 		case !isPHP && slices.ContainsFunc(answers, answer.isRewrittenToInternal):
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, name+" and later names count as missing, because nginx rewrites its path to an internal location: give the directory an exact route"))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, name+" and later names count as missing, because nginx rewrites its path to an internal location: give the directory an exact route"))
 			return a
 		case testedElsewhere >= 0:
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: if the site has such a directory, give it an exact route", name, answers[testedElsewhere].At.Line)))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: if the site has such a directory, give it an exact route", name, answers[testedElsewhere].At.Line)))
 			return a
 		case responds && diverted >= 0:
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[diverted].At.Line, answers[diverted].Status)))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[diverted].At.Line, answers[diverted].Status)))
 			return a // a later name would let the request pass
 		case responds:
 			a.Notes = append(a.Notes, doubtsOf(answers[0], name+" counts as missing")...)
@@ -77,7 +77,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			}
 		case strings.HasPrefix(name, ".") && !strings.Contains(name, "/"): // a dot file is never sent
 		default:
-			if a = c.followIndex(r, a, d, uri, name, answers); a.Status != 0 {
+			if a = followIndex(r, a, d, uri, name, answers); a.Status != 0 {
 				return a
 			}
 			isMissing = isPHP && a.Service == "" // nor is the source of a script
@@ -90,7 +90,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 				a.Notes = append(a.Notes, note(d, name+" is no index here, although a location within this one may run it: "+r.orMountedForm("give the directory an exact route")))
 			}
 			hasLater := slices.ContainsFunc(names[i+1:], func(later string) bool { return !strings.HasPrefix(later, "/") })
-			if hasLater && !r.isIndex && r.server.isGuarded() && !c.addBarrier(&a, d, name, answers) {
+			if hasLater && !r.isIndex && r.server.isGuarded() && !addBarrier(&a, d, name, answers) {
 				return a
 			}
 			continue
@@ -110,12 +110,12 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 }
 
 // joinsIndexWithoutSlash reports whether a request's one path ends in a slash, and its file in an alias does not. nginx adds none before the index.
-func (c *converter) joinsIndexWithoutSlash(r request, uri string) bool {
+func joinsIndexWithoutSlash(r request, uri string) bool {
 	own := r.settled(r.uri)
 	if r.scope.alias() == nil || uri != strings.TrimRight(r.uri, "/") || !isFixed(own) || !strings.HasSuffix(own, "/") {
 		return false
 	}
-	_, file := c.fileOf(r)
+	_, file := r.file()
 	return isFixed(r.settled(file)) && !strings.HasSuffix(r.settled(file), "/")
 }
 
@@ -152,9 +152,9 @@ func hasHandler(l *scope) bool { return l.handler != nil }
 var directoryPath = pattern.Must("/$")
 
 // lacksSlash reports whether all these requests name a directory without its final slash.
-func (c *converter) lacksSlash(r request, uri string) bool {
+func (r request) lacksSlash(uri string) bool {
 	if r.exact {
 		return uri == vPath && !strings.HasSuffix(r.zone, "/")
 	}
-	return uri == vPath && !c.Overlap(c.prefix(r.zone), r.pattern, directoryPath)
+	return uri == vPath && !r.patterns.Overlap(r.zonePaths(), r.pattern, directoryPath)
 }

@@ -13,7 +13,7 @@ import (
 
 // indexAnswers returns the answers for an index in the zone's own directory and in those below it, as far as requests can
 // name these. It also returns the conditions under which an index has other answers.
-func (c *converter) indexAnswers(r request, d *directive, uri, name string) (answers []answer, conditions []draft.When) {
+func indexAnswers(r request, d *directive, uri, name string) (answers []answer, conditions []draft.When) {
 	r.internal, r.isIndex, r.relocated, r.cause, r.notes, r.bypassed, r.onlyFiles = true, true, true, d, nil, nil, true
 	r.indexName = name
 	if r.uri != vPath { // a rewrite may have added the final slash
@@ -32,24 +32,24 @@ func (c *converter) indexAnswers(r request, d *directive, uri, name string) (ans
 	}
 	top := r.topDirectory(uri)
 	own := strings.TrimSuffix(r.lead(vPath), "/") + "/"
-	hasOwnZone := uri == vPath && !r.exact && own != r.zone && r.server.zones[pattern.Head{Text: own}] // these requests only get its final slash
-	isBelowScript := !r.exact && withPathInfo.Matches(top+"/")                                         // the index would count as that script's PATH_INFO
+	hasOwnZone := uri == vPath && !r.exact && own != r.zone && r.found.hasZone(own) // these requests only get its final slash
+	isBelowScript := !r.exact && withPathInfo.Matches(top+"/")                      // the index would count as that script's PATH_INFO
 	if r.uri = top + "/" + name; isFixed(top) && !hasOwnZone && !isBelowScript && (r.exact || isFixed(uri) || r.pattern.Matches(own) && (uri != vPath || !r.isTakenEarlier(own))) {
-		add(c.serve(r))
+		add(serveRequest(r))
 	}
 	if isFixed(r.settled(uri)) || uri == vPath && r.first.exact { // there is only one directory
 		return answers, conditions
 	}
-	if found := c.beyondPattern(r, uri, name); found != nil {
+	if found := beyondPattern(r, uri, name); found != nil {
 		add(found)
 	} else { // other rules of the server for its path hold for the file anyway
 		r.uri = uri + "/" + name
-		add(c.locate(r))
+		add(locate(r))
 	}
 	// If only the top directory runs its index, the route would list that script by its name, and so take it to exist.
 	runsOnlyTop := len(answers) == 2 && answers[0].Scripts != nil && answers[1].Scripts == nil
 	if runsOnlyTop && uri == vPath && own != "/" && isPlain(own) && (own != r.zone || r.hasFallback()) {
-		r.server.addExactZone(own)
+		r.found.addExactZone(own)
 		return answers[1:], conditions
 	}
 	return answers, conditions
@@ -68,12 +68,12 @@ func (r request) isTakenEarlier(path string) bool {
 }
 
 // beyondPattern returns the answers for an index, if the server rejects the paths that do not match the directory's pattern, and no index does.
-func (c *converter) beyondPattern(r request, uri, name string) []answer {
-	if uri != vPath || r.pattern == nil || c.Overlap(r.pattern, c.compiled("/"+pattern.Quote(name)+"$")) {
+func beyondPattern(r request, uri, name string) []answer {
+	if uri != vPath || r.pattern == nil || r.patterns.Overlap(r.pattern, r.patterns.Compiled("/"+pattern.Quote(name)+"$")) {
 		return nil
 	}
 	r.uri = r.lead(vPath) + "any/" + name
-	found := c.serve(r)
+	found := serveRequest(r)
 	if n := len(found); n == 0 || found[n-1].Status < 400 || found[n-1].from != r.server.scope {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (c *converter) beyondPattern(r request, uri, name string) []answer {
 }
 
 // byIndexConditions answers the requests for which an index has another answer than usual, and then the others.
-func (c *converter) byIndexConditions(r request, respond way) (answers []answer) {
+func byIndexConditions(r request, respond way) (answers []answer) {
 	usual, seen := respond(r), map[string]bool{}
 	for _, a := range usual {
 		for _, when := range a.indexConditions {
@@ -98,7 +98,7 @@ func (c *converter) byIndexConditions(r request, respond way) (answers []answer)
 }
 
 // followIndex adds what the location of an index does to it.
-func (c *converter) followIndex(r request, a answer, d *directive, uri, name string, answers []answer) answer {
+func followIndex(r request, a answer, d *directive, uri, name string, answers []answer) answer {
 	isMisnamed := slices.ContainsFunc(answers, r.hasOtherName)
 	runs := func(index answer) bool {
 		return index.Scripts != nil && !isMisnamed && !r.getsOtherScript(uri, name, index)
@@ -111,17 +111,17 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 		return a
 	}
 	for i, index := range answers {
-		a.Notes = append(a.Notes, c.checkPreferredFiles(r, index, name)...)
+		a.Notes = append(a.Notes, checkPreferredFiles(r, index, name)...)
 		runsItself := runs(index)
 		switch {
 		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && (index.isRewritten || !strings.HasSuffix(index.files[0].path, name)):
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
 		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == notKept):
 			// It stays in its location. notKept says only that its path has no route of its own, as with two captures in an alias.
 		case index.Status == 0 && index.Service == "" && index.from.triesOthersFirst(name):
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s is sent itself, although line %d tries other files: give the directory an exact route with those candidates", name, index.At.Line)))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, fmt.Sprintf("%s is sent itself, although line %d tries other files: give the directory an exact route with those candidates", name, index.At.Line)))
 		case index.Status == 0 && index.Service == "" && index.from.last("internal") != nil:
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("a directory with %s gets 404, because line %d is internal: remove that route if clients may request the file", name, index.At.Line)))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, fmt.Sprintf("a directory with %s gets 404, because line %d is internal: remove that route if clients may request the file", name, index.At.Line)))
 		case index.Status == 403 || index.Status == 404:
 			a.Notes = append(a.Notes, doubtsOf(index, name+" may count as missing")...)
 			if name == "index.php" && i == 0 { // rules do not hold for the first script
@@ -150,11 +150,11 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				index.Scripts = []string{"/index.php", "/**/" + name}
 			}
 			a.Notes = append(a.Notes, index.Notes...)
-			a = c.merge(r, d, a, index)
+			a = mergeAnswers(r, d, a, index)
 		case strings.HasSuffix(name, ".php") && (index.Status != 0 || index.Service != "" || index.dir != a.dir):
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("a directory may get 404 instead of its %s, which nginx gives the location of line %d: %s", name, index.At.Line, r.orMountedForm("link to the script by its name, or give the directory an exact route"))))
 		case index.Status != 0 || index.Service != "" || index.dir != a.dir:
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory an exact route like that location", name, index.At.Line)))
+			a.Notes = append(a.Notes, indexNote(r, d, uri, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory an exact route like that location", name, index.At.Line)))
 			if a.isRewritten { // the proxy would apply those rules only to the client's own path
 				a = addGuards(r, d, a, index)
 			}
@@ -162,7 +162,7 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 			if l := index.from.location(); l.exact || l.re != nil { // the rules of its route hold for the file anyway
 				index.Guards = a.Guards
 			}
-			a = c.merge(r, d, a, index)
+			a = mergeAnswers(r, d, a, index)
 		}
 	}
 	return a
@@ -217,7 +217,7 @@ func (s *scope) triesOthersFirst(name string) bool {
 }
 
 // checkPreferredFiles reports the files on this machine that try_files prefers to the index beside them, such as "index.html.en".
-func (c *converter) checkPreferredFiles(r request, index answer, name string) (notes []draft.Note) {
+func checkPreferredFiles(r request, index answer, name string) (notes []draft.Note) {
 	tries := index.from.own["try_files"]
 	if tries == nil {
 		return nil
@@ -232,7 +232,7 @@ func (c *converter) checkPreferredFiles(r request, index answer, name string) (n
 			continue
 		}
 		hasBoth := func(d directory) bool { return isRegular(d.onDisk+"/"+name+ending) && isRegular(d.onDisk+"/"+name) }
-		if dir, _ := c.findDirectory(r, hasBoth); dir != "" {
+		if dir, _ := r.findDirectory(hasBoth); dir != "" {
 			notes = append(notes, note(tries[0], dir+" gets "+name+", where nginx prefers "+name+ending+": name that file first in index"))
 		}
 	}

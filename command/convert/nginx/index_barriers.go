@@ -15,8 +15,8 @@ import (
 // as missing, and rejects another file by the rule for its name.
 
 // addBarrier adds a name for which nginx has these answers. If the name cannot be a barrier, it reports that and returns false.
-func (c *converter) addBarrier(a *answer, d *directive, name string, answers []answer) bool {
-	isOpen := !strings.HasSuffix(name, ".php") && slices.ContainsFunc(answers, c.rejectsDirectories)
+func addBarrier(a *answer, d *directive, name string, answers []answer) bool {
+	isOpen := !strings.HasSuffix(name, ".php") && slices.ContainsFunc(answers, rejectsDirectories)
 	if isOpen || strings.Contains(name, "/") || strings.HasPrefix(name, ".") {
 		a.Notes = append(a.Notes, laterIndexNote(d, name))
 		return false
@@ -27,9 +27,9 @@ func (c *converter) addBarrier(a *answer, d *directive, name string, answers []a
 
 // rejectsDirectories reports whether an index is rejected by more than a rule for its name. Such a rule may be only a default
 // for the route of its directory, and then the proxy would send the file.
-func (c *converter) rejectsDirectories(index answer) bool {
+func rejectsDirectories(index answer) bool {
 	l := index.from.location()
-	return !l.exact && (l.re == nil || c.Overlap(l.re, ordinaryDirectory))
+	return !l.exact && (l.re == nil || index.patterns.Overlap(l.re, ordinaryDirectory))
 }
 
 var ordinaryDirectory = pattern.Must(`^[^.]*/$`)

@@ -5,31 +5,30 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
-	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // A location may take the index of only some directories, but not those directories themselves. A route treats all its directories alike.
 
 // checkIndexLocations reports such locations among the answers for one name of index.
-func (c *converter) checkIndexLocations(r request, d *directive, name string, answers []answer) (notes []draft.Note) {
+func checkIndexLocations(r request, d *directive, name string, answers []answer) (notes []draft.Note) {
 	for _, index := range answers {
 		for _, l := range index.otherLocations {
 			top := answers[0]
 			if isFollowed := l == top.from.location() && (top.Scripts == nil) == (index.Scripts == nil); isFollowed { // by followIndex
 				continue
 			}
-			notes = append(notes, c.indexLocationNote(r, d, l, name, index.uri))
+			notes = append(notes, indexLocationNote(r, d, l, name, index.uri))
 		}
 	}
 	return notes
 }
 
 // indexLocationNote says that an index does not get its location. That is only advice if each directory with such an index can get a zone.
-func (c *converter) indexLocationNote(r request, d *directive, l *scope, name, uri string) draft.Note {
+func indexLocationNote(r request, d *directive, l *scope, name, uri string) draft.Note {
 	dir, isSearched := "", false
 	if uri == vPath+"/"+name {
-		paths := c.patternOf(l)
-		dir, isSearched = c.separateDirectories(r, func(dir, index string) bool { return index == name && paths.Matches(dir+name) })
+		paths := patternOf(r.patterns, l)
+		dir, isSearched = separateDirectories(r, func(dir, index string) bool { return index == name && paths.Matches(dir+name) })
 	}
 	if dir != "" {
 		return note(d, fmt.Sprintf("nginx gives the index of %s the location of line %d, and Rondel does not: give each such directory an exact route like that location", dir, l.d.Line))
@@ -43,10 +42,10 @@ func (c *converter) indexLocationNote(r request, d *directive, l *scope, name, u
 // separateDirectories gives a zone of its own to each directory of these requests whose index has a name that passes a test. There,
 // the converter knows the index's whole path. If that is not possible, it adds none and returns one such directory.
 // It reports whether it could search the whole root on this machine.
-func (c *converter) separateDirectories(r request, passes func(dir, name string) bool) (left string, isSearched bool) {
+func separateDirectories(r request, passes func(dir, name string) bool) (left string, isSearched bool) {
 	const few = 8
 	var dirs []string
-	left, isSearched = c.findDirectory(r, func(dir directory) bool {
+	left, isSearched = r.findDirectory(func(dir directory) bool {
 		own := dir.path + "/"
 		if !strings.HasPrefix(own, r.zone) || r.exact && own != r.zone || !r.pattern.Matches(own) || r.leavesToLongerZone(own) {
 			return false
@@ -55,14 +54,15 @@ func (c *converter) separateDirectories(r request, passes func(dir, name string)
 			return false
 		}
 		dirs = append(dirs, own)
-		return r.exact || !isPlain(own) || len(dirs) > few || r.server.indexZones+len(dirs) > maxIndexZones
+		return r.exact || !isPlain(own) || len(dirs) > few || r.found.indexZones+len(dirs) > maxIndexZones
 	})
+
 	if left != "" {
 		return left, isSearched
 	}
 	for _, dir := range dirs {
-		if r.server.addExactZone(dir) {
-			r.server.indexZones++
+		if r.found.addExactZone(dir) {
+			r.found.indexZones++
 		}
 	}
 	return "", isSearched
@@ -71,7 +71,7 @@ func (c *converter) separateDirectories(r request, passes func(dir, name string)
 // leavesToLongerZone reports whether a directory of the request's zone is below the prefix of another one, which gets its requests.
 func (r request) leavesToLongerZone(dir string) bool {
 	for end := len(r.zone); end < len(dir); end++ {
-		if dir[end] == '/' && r.server.zones[pattern.Head{Text: dir[:end+1], Open: true}] {
+		if dir[end] == '/' && r.found.hasZoneBelow(dir[:end+1]) {
 			return true
 		}
 	}
@@ -80,14 +80,14 @@ func (r request) leavesToLongerZone(dir string) bool {
 
 // indexNote returns a message about the index of a path. It is only advice if each directory of these requests that has an index can get a zone,
 // or if a new path names no such directory.
-func (c *converter) indexNote(r request, d *directive, uri, text string) draft.Note {
+func indexNote(r request, d *directive, uri, text string) draft.Note {
 	n := note(d, text)
 	if uri == vPath {
-		dir, isSearched := c.separateDirectories(r, func(string, string) bool { return true })
+		dir, isSearched := separateDirectories(r, func(string, string) bool { return true })
 		n.Minor = dir == "" && isSearched
-	} else if r.uri = uri; !c.mayHaveTwoSlashes(r) { // no name on the disk has those
-		paths := c.textsOf(r, uri+"/")
-		dir, isSearched := c.findDirectory(r, func(dir directory) bool { return paths.Matches(dir.path+"/") && r.scope.indexIn(dir.onDisk) != "" })
+	} else if r.uri = uri; !r.mayHaveTwoSlashes() { // no name on the disk has those
+		paths := r.textsOf(uri + "/")
+		dir, isSearched := r.findDirectory(func(dir directory) bool { return paths.Matches(dir.path+"/") && r.scope.indexIn(dir.onDisk) != "" })
 		n.Minor = dir == "" && isSearched
 	}
 	return n

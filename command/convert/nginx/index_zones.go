@@ -5,8 +5,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-
-	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // nginx answers an index like a request for its own path. A directory needs a zone if that request has a way of its own.
@@ -55,7 +53,7 @@ func (r request) hasZonesForIndexes(l *scope) bool {
 	if paths := l.wholePaths(); paths != nil {
 		lacksZone := func(file string) bool {
 			dir, name := path.Split(file)
-			return name == r.indexName && dir != r.zone && !r.server.zones[pattern.Head{Text: dir}]
+			return name == r.indexName && dir != r.zone && !r.found.hasZone(dir)
 		}
 		return !slices.ContainsFunc(paths, lacksZone)
 	}
@@ -69,9 +67,9 @@ func (c *converter) dirsOfDivertedIndexes(s *server) (dirs []string) {
 	if len(steps)+len(s.script.literals) == 0 {
 		return nil
 	}
-	for _, dir := range c.directoriesOf(s) {
-		if c.dirsMatched += len(steps); c.dirsMatched > maxDirectoryMatches || len(dirs) > maxIndexZones {
-			c.report(s.d, "there are too many directories to check, so an index may be sent although nginx rewrites its path: let rewrites match the directory too")
+	for _, dir := range c.conv.directoriesOf(s) {
+		if c.conv.dirsMatched += len(steps); c.conv.dirsMatched > maxDirectoryMatches || len(dirs) > maxIndexZones {
+			c.conv.log.Report(s.d, "there are too many directories to check, so an index may be sent although nginx rewrites its path: let rewrites match the directory too")
 			break
 		}
 		around, _ := s.descend(dir.path+"/", true)

@@ -12,25 +12,25 @@ import (
 // A line without a rule of its own is still a guard if it sends requests to one. The converter may not leave it out.
 
 // mustNotBeLeftOut reports whether a location may keep requests out: by itself, by what it inherits, or by where it sends them.
-func (c *converter) mustNotBeLeftOut(l *scope) bool {
-	return l.mayReject() || l.parent.hasRules() || c.turnsClientsAway(l) || l.leadsToRules(l.lines()) || slices.ContainsFunc(l.regexes, c.mustNotBeLeftOut)
+func (all *Site) mustNotBeLeftOut(l *scope) bool {
+	return l.mayReject() || l.parent.hasRules() || all.turnsClientsAway(l) || l.leadsToRules(l.lines()) || slices.ContainsFunc(l.regexes, all.mustNotBeLeftOut)
 }
 
 // guardsOtherwise reports whether a location keeps a request out by something that is no rule in a route. What the request meets on
 // its own way does not count.
-func (c *converter) guardsOtherwise(r request, l *scope) bool {
+func guardsOtherwise(r request, l *scope) bool {
 	met, lines := []*scope{r.scope.location()}, l.fallbacks()
 	if r.scope != r.server.scope { // otherwise it may still get any location
 		own := r.scope.fallbacks()
 		met = append(met, r.server.locationsAfter(r.scope.lineForMissingFile())...)
 		lines = slices.DeleteFunc(lines, func(d *directive) bool { return slices.Contains(own, d) })
 	}
-	return c.turnsClientsAway(l) || l.leadsToRules(lines, met...)
+	return r.site.turnsClientsAway(l) || l.leadsToRules(lines, met...)
 }
 
 // turnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.
-func (c *converter) turnsClientsAway(l *scope) bool {
-	return slices.ContainsFunc(l.script.steps, func(st *step) bool { return st.body != nil && st.redirectsOrRewrites() && c.isAboutClients(st.d) })
+func (all *Site) turnsClientsAway(l *scope) bool {
+	return slices.ContainsFunc(l.script.steps, func(st *step) bool { return st.body != nil && st.redirectsOrRewrites() && all.isAboutClients(st.d) })
 }
 
 // redirectsOrRewrites reports whether the block of an if gives requests another answer or path, other than an error.
@@ -125,7 +125,7 @@ func (s *server) locationsOfTarget(target string) (list []*scope) {
 
 // leaveOut continues a request on its usual way although a line may give it another. It denies those that only the other way may reject.
 // taken matches at least the clients' paths that the line takes, or is nil. deniesAll says that all its requests are denied.
-func (c *converter) leaveOut(r request, denial draft.Note, taken *pattern.Pattern, other, usual way) (answers []answer, deniesAll bool) {
+func leaveOut(r request, denial draft.Note, taken *pattern.Pattern, other, usual way) (answers []answer, deniesAll bool) {
 	usualAnswers := usual(r)
 	if r.isTrial { // trials within trials would multiply
 		return usualAnswers, false
@@ -134,7 +134,7 @@ func (c *converter) leaveOut(r request, denial draft.Note, taken *pattern.Patter
 	trial.isTrial = true
 	others := other(trial)
 	for _, a := range others {
-		if !c.rejectsMore(a, usualAnswers) {
+		if !rejectsMore(a, usualAnswers) {
 			continue
 		}
 		denied := r.with(denial).respond(403)
@@ -153,10 +153,10 @@ func (c *converter) leaveOut(r request, denial draft.Note, taken *pattern.Patter
 }
 
 // rejectsMore reports whether an answer may reject a request that the others let pass.
-func (c *converter) rejectsMore(a answer, others []answer) bool {
+func rejectsMore(a answer, others []answer) bool {
 	if a.isError() {
 		return !slices.ContainsFunc(others, func(o answer) bool {
-			return o.isError() && c.Covers(o.Pattern, a.Pattern) && draft.Key(o.When) == draft.Key(a.When)
+			return o.isError() && a.patterns.Covers(o.Pattern, a.Pattern) && draft.Key(o.When) == draft.Key(a.When)
 		})
 	}
 	rules := a.Guards

@@ -8,7 +8,7 @@ import (
 )
 
 // tlsOf translates the directives for TLS to an upstream. Unlike Rondel, nginx verifies nothing by default.
-func (c *converter) tlsOf(r request, a *answer, address string) draft.TLS {
+func tlsOf(r request, a *answer, address string) draft.TLS {
 	s := r.scope
 	tls := draft.TLS{SkipVerify: !s.isOn("proxy_ssl_verify")}
 	file := func(name string) string {
@@ -16,11 +16,11 @@ func (c *converter) tlsOf(r request, a *answer, address string) draft.TLS {
 		if d == nil {
 			return ""
 		}
-		if value := c.expand(r, d.Arg(0)); !isFixed(value) {
-			a.Notes = append(a.Notes, note(d, "instance_tls lacks this file: "+c.lacks(d, value)))
+		if value := r.expand(d.Arg(0)); !isFixed(value) {
+			a.Notes = append(a.Notes, note(d, "instance_tls lacks this file: "+r.site.lacks(d, value)))
 			return ""
 		}
-		return c.inDir(c.expand(r, d.Arg(0)))
+		return r.site.inDir(r.expand(d.Arg(0)))
 	}
 	if cert, key := file("proxy_ssl_certificate"), file("proxy_ssl_certificate_key"); cert != "" && key != "" {
 		tls.CertFile, tls.KeyFile = cert, key
@@ -29,16 +29,16 @@ func (c *converter) tlsOf(r request, a *answer, address string) draft.TLS {
 		tls.CAFile = file("proxy_ssl_trusted_certificate")
 	}
 	if !tls.SkipVerify || s.isOn("proxy_ssl_server_name") {
-		tls.ServerName = c.tlsName(r, a, address)
+		tls.ServerName = tlsName(r, a, address)
 	}
 	return tls
 }
 
 // tlsName returns the name that nginx sends to an upstream and verifies, or "" if that is the instance's address.
-func (c *converter) tlsName(r request, a *answer, address string) string {
+func tlsName(r request, a *answer, address string) string {
 	name, d := address, r.scope.last("proxy_ssl_name")
 	if d != nil {
-		name = strings.ReplaceAll(c.expand(r.set("proxy_host", address), d.Arg(0)), vHostHeader, vHost)
+		name = strings.ReplaceAll(r.set("proxy_host", address).expand(d.Arg(0)), vHostHeader, vHost)
 	}
 	if name == vHost && len(r.server.names) > 0 && isHost(r.server.names[0]) {
 		name = r.server.names[0]
@@ -49,8 +49,8 @@ func (c *converter) tlsName(r request, a *answer, address string) string {
 	in, isValid := parseInstance(name, 443)
 	switch {
 	case !isValid && d != nil:
-		a.Notes = append(a.Notes, note(d, "the application is asked for the name of its address, until you set server_name in instance_tls: "+c.lacks(d, name)))
-	case name != address || c.upstreams[address] != nil || in.Address == "" && in.Socket == "":
+		a.Notes = append(a.Notes, note(d, "the application is asked for the name of its address, until you set server_name in instance_tls: "+r.site.lacks(d, name)))
+	case name != address || r.site.upstreams[address] != nil || in.Address == "" && in.Socket == "":
 		host, _, _ := strings.Cut(name, ":")
 		return cmp.Or(in.Address, host)
 	}

@@ -12,10 +12,10 @@ import (
 const maxTargets = 64
 
 // findLiterals notes the first values without variables that a set or a map gives its variable.
-func (c *converter) findLiterals(d *directive) {
+func (rd *reader) findLiterals(d *directive) {
 	add := func(written, value string) {
-		if name := nameOf(written); !strings.Contains(value, "$") && len(c.literals[name]) < maxTargets && !slices.Contains(c.literals[name], value) {
-			c.literals[name] = append(c.literals[name], value)
+		if name := nameOf(written); !strings.Contains(value, "$") && len(rd.site.literals[name]) < maxTargets && !slices.Contains(rd.site.literals[name], value) {
+			rd.site.literals[name] = append(rd.site.literals[name], value)
 		}
 	}
 	switch d.Name {
@@ -48,10 +48,10 @@ func (s *server) withLiterals(target string) []string {
 }
 
 // withOnlyPath returns a jump's template with "-" for each variable that cannot hold a part of the path.
-func (c *converter) withOnlyPath(j jump) string {
+func (all *Site) withOnlyPath(j jump) string {
 	return mark.ReplaceAllStringFunc(j.to, func(written string) string {
 		name := mark.FindStringSubmatch(written)[1]
-		if slices.ContainsFunc(c.variablesIn("${"+name+"}"), j.in.server.mayHavePath) {
+		if slices.ContainsFunc(all.variablesIn("${"+name+"}"), j.in.server.mayHavePath) {
 			return written
 		}
 		return "-"

@@ -146,12 +146,12 @@ func (l *scope) rewritesToRules() bool {
 }
 
 // locationsOfNewPath returns the location that a request's new path gets unless it gets one of the others.
-func (c *converter) locationsOfNewPath(r request) (usual *scope, others []*scope) {
-	paths, lead := c.pathsOf(r), c.leadOf(r)
+func locationsOfNewPath(r request) (usual *scope, others []*scope) {
+	paths, lead := r.paths(), r.pathLead()
 	var add func(list []*scope)
 	add = func(list []*scope) {
 		for _, l := range list {
-			if c.Overlap(paths, c.patternOf(l)) {
+			if r.patterns.Overlap(paths, patternOf(r.patterns, l)) {
 				others = append(others, l)
 				add(l.regexes)
 			}
@@ -163,7 +163,7 @@ func (c *converter) locationsOfNewPath(r request) (usual *scope, others []*scope
 		}
 	}
 	usual, regexes := r.server.descend(lead, false)
-	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, paths) && !slices.Contains(r.server.loosened, l) }); i >= 0 {
+	if i := slices.IndexFunc(regexes, func(l *scope) bool { return r.patterns.Covers(l.re, paths) && !slices.Contains(r.server.loosened, l) }); i >= 0 {
 		usual, regexes = regexes[i], slices.Concat(regexes[:i], regexes[i].regexes)
 	}
 	add(regexes)

@@ -12,27 +12,27 @@ import (
 // way through the file than the rewritten request, and then no route has the rules.
 
 // keepsRules reports whether the routes for a client's own request for the new path have the rules that nginx applies to r.
-func (c *converter) keepsRules(r request, b bypass) bool {
-	return !c.guardsOtherwise(r, b.location) && c.hasPlainRules(r, b.location) && c.reachesDirectly(r, b)
+func keepsRules(r request, b bypass) bool {
+	return !guardsOtherwise(r, b.location) && hasPlainRules(r, b.location) && reachesDirectly(r, b)
 }
 
 // hasPlainRules reports whether a scope's steps do nothing but reject requests, for reasons that a rewrite has not changed.
 // An error page must not replace such a refusal either.
-func (c *converter) hasPlainRules(r request, s *scope) bool {
+func hasPlainRules(r request, s *scope) bool {
 	if s == nil {
 		return true
 	}
 	r.scope = s
-	if s.last("internal") != nil && s.replaces(404) || s.replaces(403) && c.accessOf(r).closed {
+	if s.last("internal") != nil && s.replaces(404) || s.replaces(403) && accessOf(r).closed {
 		return false
 	}
 	for _, st := range s.script.steps {
-		isPlain := st.d.Name == "if" && c.hasPlainRules(r, st.body) || st.d.Name == "set" || s.refusesBy(st.d)
-		if !isPlain || c.readsChange(r, st.d) {
+		isPlain := st.d.Name == "if" && hasPlainRules(r, st.body) || st.d.Name == "set" || s.refusesBy(st.d)
+		if !isPlain || readsChange(r, st.d) {
 			return false
 		}
 	}
-	return c.hasPlainRules(r, s.limit)
+	return hasPlainRules(r, s.limit)
 }
 
 // replaces reports whether an error_page gives a redirect, or the answer of another location, instead of a status.
@@ -48,8 +48,8 @@ func (s *scope) refusesBy(d *directive) bool {
 }
 
 // readsChange reports whether a step names a variable to which a request's way so far has given another value.
-func (c *converter) readsChange(r request, d *directive) bool {
-	return slices.ContainsFunc(c.variablesIn(strings.Join(d.Args, " ")), func(name string) bool {
+func readsChange(r request, d *directive) bool {
+	return slices.ContainsFunc(r.site.variablesIn(strings.Join(d.Args, " ")), func(name string) bool {
 		_, isSet := r.variables[name]
 		isOfQuery := strings.HasPrefix(name, "arg_") || name == "args" || name == "query_string" || name == "is_args"
 		return isSet || r.settings[name] != nil || isOfQuery && r.query != vQuery
@@ -57,20 +57,20 @@ func (c *converter) readsChange(r request, d *directive) bool {
 }
 
 // reachesDirectly reports whether the server's own steps let a client's request for the new path get to the location.
-func (c *converter) reachesDirectly(r request, b bypass) bool {
+func reachesDirectly(r request, b bypass) bool {
 	if b.from.cause.Name != "rewrite" { // after all other causes, nginx runs these steps for the new path too
 		return true
 	}
 	paths := []*pattern.Pattern{b.paths, b.location.re}
 	if b.location.re == nil {
-		paths[1] = c.prefix(b.location.path)
+		paths[1] = r.patterns.Prefix(b.location.path)
 	}
-	if c.hasSlashTwiceAfterVariable(*b.from) { // the proxy looks up the path with one of them
-		paths[0] = c.prefix(c.leadOf(*b.from))
+	if hasSlashTwiceAfterVariable(*b.from) { // the proxy looks up the path with one of them
+		paths[0] = r.patterns.Prefix((*b.from).pathLead())
 	}
 	hasPassed := true
 	for _, st := range r.server.script.steps {
-		if (st.d != b.from.cause || !b.isDenied) && c.diverts(r, st, paths, hasPassed) {
+		if (st.d != b.from.cause || !b.isDenied) && diverts(r, st, paths, hasPassed) {
 			return false
 		}
 		if endsScript := b.from.cause.Arg(2) != ""; endsScript && (st.d == b.from.cause || slices.Contains(st.d.Block, b.from.cause)) {
@@ -82,18 +82,18 @@ func (c *converter) reachesDirectly(r request, b bypass) bool {
 
 // diverts reports whether a server's step may keep a client's request for one of these paths from its location, without rejecting it.
 // hasPassed says that the step has let r pass. It then lets the other request pass too, unless it tests the path.
-func (c *converter) diverts(r request, st *step, paths []*pattern.Pattern, hasPassed bool) bool {
-	matches := func() bool { return c.Overlap(append(paths, st.re)...) }
+func diverts(r request, st *step, paths []*pattern.Pattern, hasPassed bool) bool {
+	matches := func() bool { return r.patterns.Overlap(append(paths, st.re)...) }
 	switch st.d.Name {
 	case "return":
 		return !hasPassed && !r.server.refusesBy(st.d)
 	case "set":
 		return !hasPassed && slices.Contains(r.server.tested, nameOf(st.d.Arg(0)))
 	case "rewrite":
-		if st.re == nil || !matches() || c.isSpent(st.d) {
+		if st.re == nil || !matches() || r.conv.isSpent(st.d) {
 			return false
 		}
-		return !hasPassed || st.redirectStatus() == 0 || !c.Covers(st.re, c.prefix(r.zone), r.pattern)
+		return !hasPassed || st.redirectStatus() == 0 || !r.patterns.Covers(st.re, r.zonePaths(), r.pattern)
 	case "if":
 		if isFileTest := len(st.d.Args) == 2; isFileTest { // the routes for a missing file have the rules of its location too
 			return false
@@ -101,8 +101,8 @@ func (c *converter) diverts(r request, st *step, paths []*pattern.Pattern, hasPa
 		if st.d.Arg(0) == "$uri" && !strings.HasPrefix(st.d.Arg(1), "!") && !matches() {
 			return false
 		}
-		testsPath := slices.ContainsFunc(c.variablesIn(strings.Join(st.d.Args, " ")), isPresentPath)
-		return slices.ContainsFunc(st.body.script.steps, func(inner *step) bool { return c.diverts(r, inner, paths, hasPassed && !testsPath) })
+		testsPath := slices.ContainsFunc(r.site.variablesIn(strings.Join(st.d.Args, " ")), isPresentPath)
+		return slices.ContainsFunc(st.body.script.steps, func(inner *step) bool { return diverts(r, inner, paths, hasPassed && !testsPath) })
 	}
 	return false
 }

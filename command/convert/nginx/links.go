@@ -14,36 +14,36 @@ import (
 const maxFiles = 200_000
 
 // addLinks lets a route follow the symbolic links that its directory has now. nginx follows all.
-func (c *converter) addLinks(a *answer) {
+func (w *renderer) addLinks(a *answer) {
 	dir := cmp.Or(a.dir, a.Root)
 	if dir == "/" || a.from.isOn("disable_symlinks") {
 		return
 	}
-	if _, known := c.links[dir]; !known {
-		c.links[dir] = c.findLinks(cmp.Or(a.from.last("root"), a.from.d), dir)
+	if _, known := w.links[dir]; !known {
+		w.links[dir] = w.findLinks(cmp.Or(a.from.last("root"), a.from.d), dir)
 	}
-	a.Links = c.links[dir]
+	a.Links = w.links[dir]
 }
 
-func (c *converter) findLinks(d *directive, dir string) []string {
+func (w *renderer) findLinks(d *directive, dir string) []string {
 	if isRegular(dir) { // an alias for one file
-		return c.followLinks(d, path.Dir(dir), rootlinks.FindAt(dir))
+		return w.followLinks(d, path.Dir(dir), rootlinks.FindAt(dir))
 	}
-	granted := min(maxFiles/4, maxFiles-c.filesSeen)
+	granted := min(maxFiles/4, maxFiles-w.filesSeen)
 	left := granted
 	found, complete := rootlinks.Find(dir, nil, &left)
-	c.filesSeen += granted - left
+	w.filesSeen += granted - left
 	if !complete {
-		c.out.Notes = append(c.out.Notes, remark(d, dir+" is too large or not readable, so some symbolic links may get 404: rondel doctor and the agent's log name such links"))
+		w.conv.log.Remark(d, dir+" is too large or not readable, so some symbolic links may get 404: rondel doctor and the agent's log name such links")
 	}
-	return c.followLinks(d, dir, found)
+	return w.followLinks(d, dir, found)
 }
 
 // followLinks returns the option links for those of a directory, and says what that allows.
-func (c *converter) followLinks(d *directive, dir string, found []rootlinks.Link) []string {
+func (w *renderer) followLinks(d *directive, dir string, found []rootlinks.Link) []string {
 	for _, l := range found {
 		if l.Dir == "" {
-			c.report(d, fmt.Sprintf("the symbolic link %s gets 404, because files like %s are never served: copy it to the link's place", path.Join(dir, l.Name), l.Target))
+			w.conv.log.Report(d, fmt.Sprintf("the symbolic link %s gets 404, because files like %s are never served: copy it to the link's place", path.Join(dir, l.Name), l.Target))
 			break
 		}
 	}
@@ -51,7 +51,7 @@ func (c *converter) followLinks(d *directive, dir string, found []rootlinks.Link
 	if len(dirs) > 0 {
 		const text = "symbolic links lead out of the root (%s). The result follows them as nginx does, and serves nothing else from there. " +
 			"To keep clients from a link's target, remove its directory from links"
-		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf(text, strings.Join(examplesOf(dir, found, dirs), "; "))))
+		w.conv.log.Remark(d, fmt.Sprintf(text, strings.Join(examplesOf(dir, found, dirs), "; ")))
 	}
 	return dirs
 }

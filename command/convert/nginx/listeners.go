@@ -76,9 +76,9 @@ func parseListen(text string) (host, port string, ok bool) {
 	return host, strconv.FormatUint(number, 10), badHost == nil && badPort == nil && number > 0
 }
 
-func (c *converter) allListeners() (all []*listener) {
+func (rd *reader) allListeners() (all []*listener) {
 	byAddress := map[string]*listener{}
-	for _, s := range c.servers {
+	for _, s := range rd.site.servers {
 		lines := s.own["listen"]
 		if lines == nil {
 			lines = []*directive{{Name: "listen", Args: []string{"80"}, File: s.d.File, Line: s.d.Line, Index: s.d.Index}}
@@ -87,9 +87,9 @@ func (c *converter) allListeners() (all []*listener) {
 			has := func(option string) bool { return slices.Contains(d.Args, option) }
 			host, port, ok := parseListen(d.Arg(0))
 			if !ok {
-				c.report(d, "the server is not reachable here: Rondel listens only at an IP address and a port")
+				rd.log.Report(d, "the server is not reachable here: Rondel listens only at an IP address and a port")
 			}
-			if c.out.Proxy.HTTP3 = c.out.Proxy.HTTP3 || has("quic"); !ok || has("quic") {
+			if rd.site.proxy.HTTP3 = rd.site.proxy.HTTP3 || has("quic"); !ok || has("quic") {
 				continue
 			}
 			l := byAddress[host+" "+port]
@@ -110,8 +110,8 @@ func (c *converter) allListeners() (all []*listener) {
 
 // chooseListeners returns the listeners that the proxy takes over, that for HTTP first. The servers of others are
 // left out, since they may be meant for other clients.
-func (c *converter) chooseListeners() (chosen []*listener) {
-	all, p := c.allListeners(), &c.out.Proxy
+func (rd *reader) chooseListeners() (chosen []*listener) {
+	all, p := rd.allListeners(), &rd.site.proxy
 	slices.SortStableFunc(all, func(a, b *listener) int {
 		return cmp.Or(strings.Compare(a.scheme(), b.scheme()), cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.hostBits(), b.hostBits()))
 	})
@@ -122,26 +122,26 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 		}
 		kept := chosen[len(chosen)-1]
 		for _, d := range l.lines {
-			c.report(d, fmt.Sprintf("the server is not reachable here: Rondel has one listener for %s, which is %s: keep nginx for this address if clients need it", strings.ToUpper(l.scheme()), kept.address()))
+			rd.log.Report(d, fmt.Sprintf("the server is not reachable here: Rondel has one listener for %s, which is %s: keep nginx for this address if clients need it", strings.ToUpper(l.scheme()), kept.address()))
 		}
 		if kept.host == "" && kept.port == l.port { // it gets their requests
 			kept.denyServers(l.servers)
 		}
 	}
-	c.isUnderscoreAName = slices.ContainsFunc(chosen, (*listener).hasUnderscoreApart)
+	rd.isUnderscoreAName = slices.ContainsFunc(chosen, (*listener).hasUnderscoreApart)
 	for _, l := range chosen {
-		c.checkFamilies(l)
+		rd.checkFamilies(l)
 		for _, s := range l.servers {
-			c.readNames(s, l)
+			rd.readNames(s, l)
 		}
 		if p.At = place(l.d); l.tls {
 			versions := l.fallback.last("ssl_protocols") // the version is chosen before the client has named a server
 			p.HTTPS, p.OnlyTLS13 = l.address(), versions != nil && len(versions.Args) == 1 && strings.EqualFold(versions.Arg(0), "TLSv1.3")
-			c.addCertificates(l)
+			rd.addCertificates(l)
 		} else {
 			p.HTTP = l.address()
 		}
 	}
-	c.addTrusted(chosen)
+	rd.addTrusted(chosen)
 	return chosen
 }

@@ -21,7 +21,7 @@ func (r request) endCycle() []answer {
 }
 
 // locate chooses the location for a request's present path.
-func (c *converter) locate(r request) []answer {
+func locate(r request) []answer {
 	if r.hops++; r.hops > maxHops {
 		return r.endCycle()
 	}
@@ -29,56 +29,56 @@ func (c *converter) locate(r request) []answer {
 	if path, known := r.knownPath(); known {
 		found, regexes := r.server.descend(path, true)
 		if len(found.path) > len(path) {
-			return c.addSlash(r, found)
+			return addSlash(r, found)
 		}
-		return c.hideFiles(r, r.server.hidden, c.choose(r, append(regexChoices(regexes), choice{location: found})))
+		return hideFiles(r, r.server.hidden, chooseLocation(r, append(regexChoices(regexes), choice{location: found})))
 	}
-	lead := c.leadOf(r)
+	lead := r.pathLead()
 	r.origins = &deniedOrigins{}
 	if r.uri != vPath && !strings.HasPrefix(r.uri, vPath) {
-		paths := c.pathsOf(r)
+		paths := r.paths()
 		for _, l := range r.server.locations {
-			if c.isSpent(l.d) {
+			if r.conv.isSpent(l.d) {
 				return nil
 			}
-			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
+			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && r.patterns.Overlap(paths, r.patterns.Prefix(l.path)) ||
 				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
 			if mayMatch && l.liesInOtherZone(lead) {
-				r = c.bypassingGuardsIn(c.bypassing(r, l), l)
+				r = bypassingGuardsIn(withBypass(r, l), l)
 			}
 		}
 	} else {
-		lead, r = r.zone, c.followEnding(r)
+		lead, r = r.zone, followEnding(r)
 	}
-	answers := c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
-	return append(r.origins.denials, c.hideFiles(r, r.server.hidden, answers)...)
+	answers := chooseLocation(r, choicesIn(r, lead[:strings.LastIndex(lead, "/")+1]))
+	return append(r.origins.denials, hideFiles(r, r.server.hidden, answers)...)
 }
 
 // liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead.
 func (l *scope) liesInOtherZone(lead string) bool { return l.isZone() || l.zoneBelow(lead) != nil }
 
 // addSlash redirects a request to a location whose final slash it lacks.
-func (c *converter) addSlash(r request, l *scope) []answer {
+func addSlash(r request, l *scope) []answer {
 	if r.scope = l; l.last("internal") != nil && !r.internal {
-		return c.enter(r, l)
+		return enterLocation(r, l)
 	}
-	return c.byMaps(r.limitedBy(l), nil, l.headerTexts(), func(r request) []answer { return c.redirect(r, l.d, 301, r.uri+"/?"+r.query) })
+	return byMaps(r.limitedBy(l), nil, l.headerTexts(), func(r request) []answer { return redirectClient(r, l.d, 301, r.uri+"/?"+r.query) })
 }
 
-// choose gives a request the first location whose patterns it matches. The last has none.
-func (c *converter) choose(r request, choices []choice) (answers []answer) {
+// chooseLocation gives a request the first location whose patterns it matches. The last has none.
+func chooseLocation(r request, choices []choice) (answers []answer) {
 	for ; len(choices[0].patterns) > 0; choices = choices[1:] {
-		own, rest, goesOn := c.tryFirst(r, choices)
+		own, rest, goesOn := tryFirst(r, choices)
 		if answers, r = append(answers, own...), rest; !goesOn {
 			return answers
 		}
 	}
-	return append(answers, c.enter(r, choices[0].location)...)
+	return append(answers, enterLocation(r, choices[0].location)...)
 }
 
 // tryFirst answers the requests that get the first choice, and returns the rest if there is any. A request that fails
 // one of the patterns goes on as it came, since the rules for those that match come first.
-func (c *converter) tryFirst(r request, choices []choice) (answers []answer, rest request, goesOn bool) {
+func tryFirst(r request, choices []choice) (answers []answer, rest request, goesOn bool) {
 	first := choices[0]
 	if r.leavesToMountZone(first.location) {
 		return nil, r, true
@@ -86,15 +86,15 @@ func (c *converter) tryFirst(r request, choices []choice) (answers []answer, res
 	var match func(r request, at int) []answer
 	match = func(inner request, at int) []answer {
 		if at == len(first.patterns) && first.addsSlash {
-			return c.addSlash(inner, first.location)
+			return addSlash(inner, first.location)
 		}
 		if at == len(first.patterns) {
-			return c.enter(inner, first.location)
+			return enterLocation(inner, first.location)
 		}
 		p := first.patterns[at]
 		fails := func(failed request) []answer {
 			if (p.Except != nil || p.Unless != nil) && failed.pattern != inner.pattern {
-				return c.choose(failed, choices[1:])
+				return chooseLocation(failed, choices[1:])
 			}
 			goesOn = true
 			return nil
@@ -102,24 +102,24 @@ func (c *converter) tryFirst(r request, choices []choice) (answers []answer, res
 		if p == first.location.re { // its match replaces them
 			inner = inner.withoutCaptures()
 		}
-		return c.split(inner, p, func(r request) []answer { return match(r, at+1) }, fails, func(unsure request) []answer {
+		return splitByPattern(inner, p, func(r request) []answer { return match(r, at+1) }, fails, func(unsure request) []answer {
 			goesOn = true
 			l := first.location
 			switch {
 			case r.uri != vPath && p == l.re:
 				var denials []answer
-				r, denials = c.bypassingExpression(r, l)
+				r, denials = bypassingExpression(r, l)
 				return denials
 			case r.uri != vPath:
 				if !strings.HasPrefix(r.uri, vPath) { // otherwise the client's path would have had that prefix too
-					r = c.bypassing(r, l)
+					r = withBypass(r, l)
 				}
-			case !c.Overlap(first.patterns...): // no request gets the location
-			case c.mustNotBeLeftOut(l):
-				return []answer{c.denyUnjoined(unsure, first, p)}
+			case !r.patterns.Overlap(first.patterns...): // no request gets the location
+			case r.site.mustNotBeLeftOut(l):
+				return []answer{denyUnjoined(unsure, first, p)}
 			default:
 				r = r.with(note(l.d, "the location is left out: its pattern cannot be joined with that of the one around it: write one for both by hand"))
-				return c.denyJumpsOf(unsure, l)
+				return denyJumpsOf(unsure, l)
 			}
 			return nil
 		})
@@ -129,9 +129,9 @@ func (c *converter) tryFirst(r request, choices []choice) (answers []answer, res
 }
 
 // denyUnjoined rejects the requests that may get a choice, where p is the first of its patterns that they cannot be tested for.
-func (c *converter) denyUnjoined(r request, first choice, p *pattern.Pattern) answer {
+func denyUnjoined(r request, first choice, p *pattern.Pattern) answer {
 	l, own := first.location, first.patterns[len(first.patterns)-1]
-	r.scope, r.pattern = l, c.Both(c.prefix(r.zone), p, own)
+	r.scope, r.pattern = l, r.patterns.Both(r.zonePaths(), p, own)
 	if r.pattern == nil && p.Anchored {
 		r.pattern = pattern.Below(p.Lead, own)
 	}
@@ -142,36 +142,39 @@ func (c *converter) denyUnjoined(r request, first choice, p *pattern.Pattern) an
 	return r.deny(l.parent.d, fmt.Sprintf("the pattern of line %d cannot be joined with this one: write one for both by hand", l.d.Line))
 }
 
-// enter gives a request a location.
-func (c *converter) enter(r request, l *scope) []answer {
-	answers := c.runLocation(r, l)
+// enterLocation gives a request a location.
+func enterLocation(r request, l *scope) []answer {
+	answers := runLocation(r, l)
 	for i, a := range answers {
 		if a.Status != 0 { // the others are checked where their guards are known
-			answers[i] = c.checkBypassed(r, a)
+			answers[i] = checkBypassed(r, a)
 		}
 	}
 	return answers
 }
 
-func (c *converter) runLocation(r request, l *scope) []answer {
+func runLocation(r request, l *scope) []answer {
 	r = r.limitedBy(l)
 	r.first, r.mediaType = cmp.Or(r.first, l), ""
-	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
-		return c.refuseInternal(r)
+	if r.internal {
+		r.found.entered[l] = true
 	}
-	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
+	if r.scope = l; l.last("internal") != nil && !r.internal {
+		return refuseInternal(r)
+	}
+	if l == r.server.scope && r.site.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil
 	}
 	if l == r.server.scope { // its script has run
-		return c.content(r)
+		return answerContent(r)
 	}
 	run := func(r request) []answer {
-		return c.run(r, l.script.stepsFor(r), func(r request) []answer {
+		return runSteps(r, l.script.stepsFor(r), func(r request) []answer {
 			if r.rewritten {
 				r.relocated = true
-				return c.locate(r)
+				return locate(r)
 			}
-			return c.content(r)
+			return answerContent(r)
 		})
 	}
 	if l.limit == nil {
@@ -183,7 +186,7 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 	}
 	limited := func(r request) []answer {
 		r.scope = l.limit
-		return c.content(r)
+		return answerContent(r)
 	}
 	if _, isForPage := r.variables["request_method"]; isForPage && slices.Contains(methods, "GET") { // nginx fetches an error page by GET
 		return run(r)
@@ -193,44 +196,44 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 		}
 		return limited(r)
 	}
-	return c.splitRaw(r, []branch{{draft.Method, methods.Not(), limited}}, run, limited)
+	return splitRaw(r, []branch{{draft.Method, methods.Not(), limited}}, run, limited)
 }
 
 // refuseInternal answers a client at an internal location. The refusal has that location's root, in case takesNewPaths makes it a route with files.
-func (c *converter) refuseInternal(r request) []answer {
-	answers := c.byMaps(r, nil, r.scope.headerTexts(), func(r request) []answer { return c.answerError(r, 404) })
+func refuseInternal(r request) []answer {
+	answers := byMaps(r, nil, r.scope.headerTexts(), func(r request) []answer { return answerError(r, 404) })
 	for i, a := range answers {
 		if a.Status == 404 {
-			answers[i].dir = fixedDir(c.rootOf(r) + "/")
+			answers[i].dir = fixedDir(r.root() + "/")
 		}
 	}
 	return answers
 }
 
-// serve answers a request from its beginning, which an internal redirect goes back to.
-func (c *converter) serve(r request) []answer {
+// serveRequest answers a request from its beginning, which an internal redirect goes back to.
+func serveRequest(r request) []answer {
 	r.scope = r.server.scope
-	return c.run(r, r.server.script.stepsFor(r), c.locate)
+	return runSteps(r, r.server.script.stepsFor(r), locate)
 }
 
 // redirectInternally gives a request a named location, or another path and query.
-func (c *converter) redirectInternally(r request, d *directive, target string) []answer {
+func redirectInternally(r request, d *directive, target string) []answer {
 	r = r.withoutUnread()
 	r.internal, r.cause = true, d
-	if target = c.expand(r, target); !strings.HasPrefix(target, "@") { // a variable may name a location too
+	if target = r.expand(target); !strings.HasPrefix(target, "@") { // a variable may name a location too
 		r.uri, r.query = cutQuery(target)
-		r = c.withoutLostParameters(r, d)
-		r = c.checkQuery(r, d, r.query).checkEscapes(d, target)
+		r = withoutLostParameters(r, d)
+		r = r.checkQuery(d, r.query).checkEscapes(d, target)
 		if r.relocated, r.isDecoded = true, true; isUnknown(r.uri+r.query) || strings.Contains(r.uri, vQuery) {
-			return []answer{r.unable(d, c.lacks(d, r.uri+r.query))}
+			return []answer{r.unable(d, r.site.lacks(d, r.uri+r.query))}
 		}
 		if !strings.HasPrefix(r.uri, "/") && isFixed(r.uri) { // nginx appends it to the root without a slash
 			return []answer{r.with(remark(d, r.uri+" lacks its first slash, so nginx does not find it either")).respond(404)}
 		}
-		return c.serve(r)
+		return serveRequest(r)
 	}
 	if !isFixed(target) {
-		return []answer{r.unable(d, c.lacks(d, target))}
+		return []answer{r.unable(d, r.site.lacks(d, target))}
 	}
 	l := r.server.byName[target]
 	if l == nil {
@@ -239,11 +242,11 @@ func (c *converter) redirectInternally(r request, d *directive, target string) [
 	if r.hops++; r.hops > maxHops {
 		return r.endCycle()
 	}
-	return c.enter(r, l)
+	return enterLocation(r, l)
 }
 
 // withoutLostParameters keeps the fallback of try_files if only its query has a variable that is missing or misplaced.
-func (c *converter) withoutLostParameters(r request, d *directive) request {
+func withoutLostParameters(r request, d *directive) request {
 	if d.Name != "try_files" {
 		return r
 	}
@@ -261,7 +264,7 @@ func (c *converter) withoutLostParameters(r request, d *directive) request {
 		if parameter == vQuery || isOfPath(parameter) {
 			kept = append(kept, parameter)
 		} else {
-			r = r.with(note(d, "the fallback lacks a parameter: "+c.lacks(d, parameter)))
+			r = r.with(note(d, "the fallback lacks a parameter: "+r.site.lacks(d, parameter)))
 		}
 	}
 	r.query = strings.Join(kept, "&")

@@ -12,33 +12,33 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-func (c *converter) readLocation(d *directive, parent *scope) {
+func (rd *reader) readLocation(d *directive, parent *scope) {
 	modifier, text := d.Arg(0), d.Arg(1)
 	if len(d.Args) < 2 { // the space after a modifier is optional
 		text = strings.TrimLeft(strings.TrimPrefix(modifier, "~*"), "=~")
 		modifier = strings.TrimSuffix(modifier, text)
 	}
-	l, s := c.readScope(d, parent), parent.server
+	l, s := rd.readScope(d, parent), parent.server
 	if l.own["internal"] != nil {
 		s.internals = append(s.internals, l)
 	}
 	for _, inner := range slices.Concat(slices.Collect(maps.Values(l.exacts)), slices.Collect(maps.Values(l.prefixes))) {
 		if strings.HasPrefix(modifier, "~") || !strings.HasPrefix(inner.path, text) {
-			c.fail(d, "a location within this one has a path outside of it")
+			rd.log.Fail(d, "a location within this one has a path outside of it")
 		}
 	}
 	switch {
 	case modifier == "" && strings.HasPrefix(text, "@"):
 		l.path, s.byName[text] = text, l
 	case modifier == "~" || modifier == "~*":
-		if l.re = c.readPattern(d, s, text, modifier == "~*"); l.re == nil {
+		if l.re = rd.readPattern(d, s, text, modifier == "~*"); l.re == nil {
 			l.re, s.loosened = pattern.Loosen(text, modifier == "~*"), append(s.loosened, l)
 		}
-		l.takesDirectories = l.handler != nil && c.matchesDirectories(l.re)
-		s.doubts.isStricter[l.re] = l.refusesAll() && !l.re.MayMatchLess && !strings.Contains(text, "(?!") // where the pattern differs, it matches more
+		l.takesDirectories = l.handler != nil && matchesDirectories(rd.patterns, l.re)
+		s.onlyRejects[l.re] = l.refusesAll() && !l.re.MayMatchLess && !strings.Contains(text, "(?!") // where the pattern differs, it matches more
 		parent.regexes = append(parent.regexes, l)
 	case modifier != "" && modifier != "=" && modifier != "^~":
-		c.fail(d, "%q is no modifier of a location", modifier)
+		rd.log.Fail(d, "%q is no modifier of a location", modifier)
 	case text == "" || text[0] == '/': // others match no request
 		l.path, l.exact, l.noRegex = text, modifier == "=", modifier == "^~"
 		siblings := &parent.prefixes
@@ -46,45 +46,44 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 			siblings = &parent.exacts
 		}
 		if (*siblings)[text] != nil {
-			c.fail(d, "the location is given twice")
+			rd.log.Fail(d, "the location is given twice")
 		} else if *siblings == nil {
 			*siblings = map[string]*scope{}
 		}
 		(*siblings)[text], s.locations = l, append(s.locations, l)
 		if !l.isZone() {
 			s.partial = append(s.partial, l)
-			c.countPattern(d, s)
+			rd.countPattern(d, s)
 		}
 	}
-	c.readTypes(l)
-	c.noteSlashOfAlias(l)
+	rd.readTypes(l)
+	rd.noteSlashOfAlias(l)
 }
 
 // settleLoosened denies the locations whose expressions have no form in RE2 if they are guards. It leaves the others out, except
 // for the paths that they may lead to rules.
 func (c *converter) settleLoosened(s *server) {
-	anyRequest := request{server: s, listener: &listener{tls: true}} // with TLS, the guards for client certificates count too
+	anyRequest := c.conv.newRequest(s, &listener{tls: true}) // with TLS, the guards for client certificates count too
 	for _, l := range s.loosened {
-		if !c.mustNotBeLeftOut(l) {
-			c.hideForLocation(l)
-			guarded := c.pathsToRulesBelow(anyRequest, l)
-			clear(s.jumpsToRules) // they hold only for the locations as they were
+		if !c.site.mustNotBeLeftOut(l) {
+			hideForLocation(c.conv.patterns, l)
+			guarded := pathsToRulesBelow(anyRequest, l)
+			clear(anyRequest.found.jumpsToRules) // they hold only for the locations as they were
 			if guarded == nil {
-				l.parent.regexes = slices.DeleteFunc(l.parent.regexes, func(o *scope) bool { return o == l })
-				c.report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
+				l.leaveOut()
+				c.conv.log.Report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
 				continue
 			}
-			l.re = cmp.Or(pattern.Union(guarded), l.re)
-			l.script = script{} // its rewrites would run before the denial
-			c.report(l.d, "only the requests that the location may lead to rules are denied, and it is left out for the others")
+			l.limitTo(cmp.Or(pattern.Union(guarded), l.re))
+			c.conv.log.Report(l.d, "only the requests that the location may lead to rules are denied, and it is left out for the others")
 		}
-		l.guards, l.own["location"], l.regexes = append(l.guards, l.d), []*directive{l.d}, nil
-		c.out.Notes = append(c.out.Notes, denialNote(l.d, whyLost(l.d)))
+		l.denyAll()
+		c.conv.log.Add(denialNote(l.d, whyLost(l.d)))
 	}
 }
 
 // readPattern returns nil if an expression has no form in RE2.
-func (c *converter) readPattern(d *directive, s *server, source string, ignoreCase bool) *pattern.Pattern {
+func (rd *reader) readPattern(d *directive, s *server, source string, ignoreCase bool) *pattern.Pattern {
 	s.notePathCaptures(source)
 	p, err := pattern.FromPCRE(source, ignoreCase)
 	switch {
@@ -93,15 +92,15 @@ func (c *converter) readPattern(d *directive, s *server, source string, ignoreCa
 	case isSpread(p):
 		s.spread, s.hasZones[p] = append(s.spread, p), true
 	default:
-		c.countPattern(d, s)
+		rd.countPattern(d, s)
 	}
-	s.doubts.lines[p] = d
+	s.lines[p] = d
 	return p
 }
 
-func (c *converter) countPattern(d *directive, s *server) {
+func (rd *reader) countPattern(d *directive, s *server) {
 	if s.patterns++; s.patterns > MaxPatterns {
-		c.fail(d, `the server has more than %d regular expressions; one with only escaped text, as in ^/old\.html$, does not count`, MaxPatterns)
+		rd.log.Fail(d, `the server has more than %d regular expressions; one with only escaped text, as in ^/old\.html$, does not count`, MaxPatterns)
 	}
 }
 
@@ -149,7 +148,8 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		}
 	}
 	diverted := c.dirsOfDivertedIndexes(s)
-	s.indexZones = len(diverted)
+	found := c.conv.findingsOf(s)
+	found.indexZones = len(diverted)
 	for _, dir := range slices.Concat(s.dirsOfNamedIndexes(), diverted, s.fallbackPages()) {
 		add(dir, true)
 	}
@@ -167,14 +167,14 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		}
 	}
 	for _, name := range s.tested {
-		if m := c.maps[name]; m != nil && m.isOfPaths() {
+		if m := c.site.maps[name]; m != nil && m.isOfPaths() {
 			for _, e := range m.literals {
 				add(e.text, true)
 			}
 		}
 	}
-	if s.zones = seen; len(seen) > MaxZones {
-		c.fail(s.d, "the server has more than %d locations and redirects", MaxZones)
+	if found.zones = seen; len(seen) > MaxZones {
+		c.conv.log.Fail(s.d, "the server has more than %d locations and redirects", MaxZones)
 		return nil
 	}
 	return zones
@@ -223,14 +223,14 @@ func regexChoices(regexes []*scope, within ...*pattern.Pattern) (list []choice) 
 }
 
 // choicesIn returns the locations for the paths of a zone, in the order in which nginx prefers them.
-func (c *converter) choicesIn(s *server, zone string) []choice {
-	if s.choices[zone] == nil {
-		s.choices[zone] = c.findChoices(s, zone)
+func choicesIn(r request, zone string) []choice {
+	if r.found.choices[zone] == nil {
+		r.found.choices[zone] = findChoices(r.patterns, r.server, zone)
 	}
-	return s.choices[zone]
+	return r.found.choices[zone]
 }
 
-func (c *converter) findChoices(s *server, zone string) []choice {
+func findChoices(patterns *pattern.Comparer, s *server, zone string) []choice {
 	base, regexes := s.descend(zone, false)
 	partial := slices.DeleteFunc(slices.Clone(s.partial), func(l *scope) bool { return !strings.HasPrefix(l.path, zone) || l.zoneBelow(zone) != nil })
 	slices.SortStableFunc(partial, func(a, b *scope) int { return cmp.Compare(len(b.path), len(a.path)) })
@@ -246,7 +246,7 @@ func (c *converter) findChoices(s *server, zone string) []choice {
 			continue
 		}
 		found, own := s.descend(l.path, false)
-		self := choice{patterns: []*pattern.Pattern{c.prefix(l.path)}, location: found}
+		self := choice{patterns: []*pattern.Pattern{patterns.Prefix(l.path)}, location: found}
 		// The zone's expressions are written once for all prefixes that they come before.
 		isRelated := func(o *scope) bool {
 			if o.exact || !strings.HasPrefix(l.path, o.path) && !strings.HasPrefix(o.path, l.path) {

@@ -58,7 +58,7 @@ func readGeo(d *directive) *mapping {
 }
 
 // asHostnames turns the keys of a map with hostnames into expressions. nginx looks a text up without its final dot, which $host never has.
-func (c *converter) asHostnames(m *mapping) {
+func (rd *reader) asHostnames(m *mapping) {
 	isOfHost := nameOf(m.d.Arg(0)) == "host"
 	var names, whole []entry
 	slices.SortStableFunc(m.literals, func(a, b entry) int { return compareNames(a.text, b.text) })
@@ -86,7 +86,7 @@ func (c *converter) asHostnames(m *mapping) {
 			e.test = expressionTest(stem+".", e.ignoresCase)
 			continue
 		}
-		if m.isOpaque = m.isOpaque || isAnchored && pattern.HasChoice(stem) || c.mayNoticeFinalDot(stem, e.ignoresCase); isAnchored {
+		if m.isOpaque = m.isOpaque || isAnchored && pattern.HasChoice(stem) || mayNoticeFinalDot(rd.patterns, stem, e.ignoresCase); isAnchored {
 			e.test = expressionTest(stem+`\.?$`, e.ignoresCase)
 		}
 	}
@@ -98,11 +98,11 @@ var endsInDot = regexp.MustCompile(`[\w)]\\\.$`)
 var looksAround = regexp.MustCompile(`\$|\\[zZ]|\(\?<?[=!]`)
 
 // mayNoticeFinalDot reports whether an expression may match a text and not that text with a final dot, or the other way round.
-func (c *converter) mayNoticeFinalDot(source string, ignoresCase bool) bool {
+func mayNoticeFinalDot(patterns *pattern.Comparer, source string, ignoresCase bool) bool {
 	if looksAround.MatchString(source) || hasInnerStart(source) {
 		return true
 	}
 	source = strings.NewReplacer(`\\`, `\\`, `\b`, "", `\B`, "").Replace(strings.TrimPrefix(source, "^"))
 	whole, err := pattern.FromPCRE("^/(?:"+source+")$", ignoresCase) // patterns are compared as those for paths
-	return err != nil || whole.Matches("/") || c.Overlap(whole, c.compiled(`\.$`))
+	return err != nil || whole.Matches("/") || patterns.Overlap(whole, patterns.Compiled(`\.$`))
 }

@@ -14,39 +14,39 @@ var anyValue = test{isAny: true}
 
 // byMaps answers requests separately for each value that maps give the variables in some texts. nginx reads the first texts
 // at once, and the later ones perhaps after a fallback. A variable stays unknown where no routes can have its values.
-func (c *converter) byMaps(r request, now, later []string, respond way) []answer {
+func byMaps(r request, now, later []string, respond way) []answer {
 	names := namesIn(strings.Join(now, " "))
 	for _, name := range namesIn(strings.Join(later, " ")) {
-		if c.maps[name] == nil || !c.mayGetOtherValue(r, name) {
+		if r.site.maps[name] == nil || !mayGetOtherValue(r, name) {
 			names = append(names, name)
 		}
 	}
 	isOfPattern := func(name string) bool { return isCapture(name) || capture.MatchString(r.variables[name]) }
 	usesCaptures := capture.MatchString(r.uri+r.query) || slices.ContainsFunc(names, isOfPattern)
-	return c.splitValues(r, slices.DeleteFunc(unique(names), func(name string) bool {
-		return c.maps[name] == nil || c.maps[name].isVolatile || usesCaptures && c.hasExpressions(name)
+	return splitValues(r, slices.DeleteFunc(unique(names), func(name string) bool {
+		return r.site.maps[name] == nil || r.site.maps[name].isVolatile || usesCaptures && r.site.hasExpressions(name)
 	}), respond)
 }
 
 // splitValues follows the requests for each value of the first map, and then of the others.
-func (c *converter) splitValues(r request, names []string, respond way) []answer {
+func splitValues(r request, names []string, respond way) []answer {
 	if len(names) == 0 {
 		return respond(r)
 	}
-	name, m := names[0], c.maps[names[0]]
-	withoutValue := func(r request) []answer { return c.splitValues(r, names[1:], respond) }
-	needed := max(r.mapRoutes, 1) * c.routesFor(r, m)
-	if c.valueOf(r, name) != unknown(name) || needed > c.maxRoutesOfAnswer() {
+	name, m := names[0], r.site.maps[names[0]]
+	withoutValue := func(r request) []answer { return splitValues(r, names[1:], respond) }
+	needed := max(r.mapRoutes, 1) * routesFor(r, m)
+	if r.valueOf(name) != unknown(name) || needed > r.site.maxRoutesOfAnswer() {
 		return withoutValue(r)
 	}
 	withValue := func(r request) []answer {
-		if c.hasExpressions(name) { // it depends on the directive whether nginx has tried them yet
+		if r.site.hasExpressions(name) { // it depends on the directive whether nginx has tried them yet
 			r = r.withLostCaptures()
 		}
-		return c.splitValues(r, names[1:], respond)
+		return splitValues(r, names[1:], respond)
 	}
 	r.mapRoutes = needed
-	return c.testMap(r, name, m, anyValue, withValue, func(request) []answer { return nil }, withoutValue)
+	return testMap(r, name, m, anyValue, withValue, func(request) []answer { return nil }, withoutValue)
 }
 
 // steady finds the variables that keep their value when a request gets another path or an error page.
@@ -54,31 +54,31 @@ var steady = regexp.MustCompile(`^(http_|cookie_|(\d|host|https|scheme|request_u
 
 // mayGetOtherValue reports whether a request may change before nginx looks up a map for it. nginx keeps the first value, also
 // if it was for the subrequest of auth_request.
-func (c *converter) mayGetOtherValue(r request, name string) bool {
+func mayGetOtherValue(r request, name string) bool {
 	s := r.scope
 	getsPage := s.showsHeadersOfPage()
 	getsQuery := getsPage || s.isOn("auth_request")
-	return slices.ContainsFunc(c.variablesIn("$"+name), func(used string) bool {
+	return slices.ContainsFunc(r.site.variablesIn("$"+name), func(used string) bool {
 		switch {
 		case r.server.firstSets[used] != nil:
-		case c.maps[used] != nil, steady.MatchString(used):
+		case r.site.maps[used] != nil, steady.MatchString(used):
 			return false
 		case used == "request_method":
 			return getsPage
 		case isOfQuery(used):
 			return getsQuery || s.fallsBack() && !slices.Contains(r.unread, name)
 		}
-		return getsQuery || s.fallsBack() || s.triesDirectories() && c.Overlap(c.pathsOf(r), r.pattern, directoryPath)
+		return getsQuery || s.fallsBack() || s.triesDirectories() && r.patterns.Overlap(r.paths(), r.pattern, directoryPath)
 	})
 }
 
 // onlyInHeaders returns the variables of maps for the query that a location uses in its headers, and that nginx has not
 // read before: neither on the request's way, nor for the location's earlier texts.
-func (c *converter) onlyInHeaders(r request, headers, earlier []string) []string {
-	read := c.variablesIn(strings.Join(earlier, " "))
-	return slices.DeleteFunc(c.variablesIn(strings.Join(headers, " ")), func(name string) bool {
+func onlyInHeaders(r request, headers, earlier []string) []string {
+	read := r.site.variablesIn(strings.Join(earlier, " "))
+	return slices.DeleteFunc(r.site.variablesIn(strings.Join(headers, " ")), func(name string) bool {
 		_, hasValue := r.variables[name]
-		return c.maps[name] == nil || hasValue || slices.Contains(read, name) || !slices.ContainsFunc(c.variablesIn("$"+name), isOfQuery)
+		return r.site.maps[name] == nil || hasValue || slices.Contains(read, name) || !slices.ContainsFunc(r.site.variablesIn("$"+name), isOfQuery)
 	})
 }
 
@@ -117,19 +117,19 @@ func (s *scope) triesDirectories() bool {
 }
 
 // hasExpressions reports whether looking up a map may replace a request's captures.
-func (c *converter) hasExpressions(name string) bool {
-	return slices.ContainsFunc(c.variablesIn("$"+name), func(used string) bool {
-		m := c.maps[used]
+func (all *Site) hasExpressions(name string) bool {
+	return slices.ContainsFunc(all.variablesIn("$"+name), func(used string) bool {
+		m := all.maps[used]
 		return m != nil && len(m.regexes) > 0 && !m.regexes[len(m.regexes)-1].isLiteral
 	})
 }
 
 // routesFor returns about how many routes the values of a map need. One list in when.raw takes all lines with the same value.
-func (c *converter) routesFor(r request, m *mapping) int {
-	if c.mapsInKey(r, m) != nil { // those maps count for themselves
+func routesFor(r request, m *mapping) int {
+	if mapsInKey(r, m) != nil { // those maps count for themselves
 		return 1
 	}
-	if c.rawPart(r, c.keyOf(r, m)) == "" {
+	if r.rawPart(r.keyOf(m)) == "" {
 		return len(m.literals) + len(m.regexes) + 1
 	}
 	routes := len(m.values) + 1
@@ -142,9 +142,9 @@ func (c *converter) routesFor(r request, m *mapping) int {
 }
 
 // maxRoutesOfAnswer returns how many routes maps may make of one. They may do that everywhere, and a configuration has a limit of routes.
-func (c *converter) maxRoutesOfAnswer() int {
+func (all *Site) maxRoutesOfAnswer() int {
 	const mostRoutes = 1000
-	return min(maxEntries, mostRoutes/(c.answeringLines+1))
+	return min(maxEntries, mostRoutes/(all.answeringLines+1))
 }
 
 // headerTexts returns the values of the response headers in force.
@@ -156,22 +156,22 @@ func (s *scope) headerTexts() (texts []string) {
 }
 
 // guardTexts returns the arguments of the login and the keys of the rate limits in force.
-func (c *converter) guardTexts(s *scope) []string {
+func (all *Site) guardTexts(s *scope) []string {
 	texts := []string{s.last("auth_basic").Arg(0), s.last("auth_basic_user_file").Arg(0)}
 	for _, d := range s.all("limit_req") {
 		zone, _ := d.Option("zone")
-		texts = append(texts, c.rates[zone].Arg(0))
+		texts = append(texts, all.rates[zone].Arg(0))
 	}
 	return texts
 }
 
 // contentTexts returns the arguments that choose a request's files or service, and what that gets.
-func (c *converter) contentTexts(r request) []string {
+func contentTexts(r request) []string {
 	handler := r.scope.handlerInForce()
 	texts := []string{handler.Arg(0)}
 	if handler != nil && handler.Name == "proxy_pass" {
 		for _, d := range r.scope.all("proxy_set_header") {
-			if name := strings.ToLower(d.Arg(0)); !slices.Contains(fixedHeaders, name) && !c.isReplaced(name, c.expand(r, d.Arg(1))) {
+			if name := strings.ToLower(d.Arg(0)); !slices.Contains(fixedHeaders, name) && !r.site.isReplaced(name, r.expand(d.Arg(1))) {
 				texts = append(texts, d.Arg(1))
 			}
 		}

@@ -16,7 +16,6 @@ type mapping struct {
 	byKey      map[string]string // their values, by the key in lower case
 	values     map[string]bool   // the same
 	regexes    []entry
-	joined     []entry // see joinedLiterals
 	otherwise  string
 	uses       []string // the variables in its key and its values
 	isVolatile bool
@@ -34,7 +33,7 @@ const (
 	maxMaps    = 64     // that a request consults; they may refer to each other
 )
 
-func (c *converter) readMap(d *directive) *mapping {
+func (rd *reader) readMap(d *directive) *mapping {
 	m := &mapping{d: d, byKey: map[string]string{}, values: map[string]bool{}}
 	m.uses = namesIn(d.Arg(0))
 	hasHostnames := false
@@ -60,7 +59,7 @@ func (c *converter) readMap(d *directive) *mapping {
 		}
 	}
 	if m.uses = unique(m.uses); hasHostnames {
-		c.asHostnames(m)
+		rd.asHostnames(m)
 	}
 	return m
 }
@@ -78,10 +77,10 @@ func namesIn(text string) (names []string) {
 }
 
 // variablesIn returns the names of the variables that a text needs, also through maps.
-func (c *converter) variablesIn(text string) []string {
+func (all *Site) variablesIn(text string) []string {
 	names := unique(namesIn(text))
 	for i := 0; i < len(names) && i <= maxMaps; i++ {
-		if m := c.maps[names[i]]; m != nil {
+		if m := all.maps[names[i]]; m != nil {
 			names = unique(append(names, m.uses...))
 		}
 	}
@@ -136,13 +135,13 @@ func whyNoMap(m *mapping) string {
 }
 
 // lookUp returns a map's value, if it is the same for all these requests.
-func (c *converter) lookUp(r request, m *mapping) (string, bool) {
-	key := r.settled(c.keyOf(r, m))
+func lookUp(r request, m *mapping) (string, bool) {
+	key := r.settled(r.keyOf(m))
 	if m.isOpaque || !isFixed(key) && len(m.literals)+len(m.regexes) > 0 {
 		return "", false
 	}
 	if value, ok := m.byKey[lowerASCII(key)]; ok {
-		return c.expand(r, value), true
+		return r.expand(value), true
 	}
 	for _, e := range m.regexes {
 		if e.re == nil {
@@ -150,36 +149,36 @@ func (c *converter) lookUp(r request, m *mapping) (string, bool) {
 		}
 		if key != "" && e.re.Matches(key) {
 			groups := e.re.FindStringSubmatch(key)
-			return c.expand(r.captured(e.re, func(n int) string { return groups[n] }), e.value), true
+			return r.captured(e.re, func(n int) string { return groups[n] }).expand(e.value), true
 		}
 	}
-	return c.expand(r, m.otherwise), true
+	return r.expand(m.otherwise), true
 }
 
 // mapOf returns the map whose variable a template is, or nil.
-func (c *converter) mapOf(template string) (string, *mapping) {
+func (all *Site) mapOf(template string) (string, *mapping) {
 	name := unknownName(template)
-	return name, c.maps[name]
+	return name, all.maps[name]
 }
 
 // bindMaps fixes the keys of the maps that a text is the first to use. nginx keeps their values, whatever a rewrite changes.
-func (c *converter) bindMaps(r request, text string) request {
-	for _, name := range c.variablesIn(text) {
-		if m := c.maps[name]; m != nil && !m.isVolatile {
-			r = r.set("key of "+m.d.Arg(1), c.keyOf(r, m))
+func (r request) bindMaps(text string) request {
+	for _, name := range r.site.variablesIn(text) {
+		if m := r.site.maps[name]; m != nil && !m.isVolatile {
+			r = r.set("key of "+m.d.Arg(1), r.keyOf(m))
 		}
 	}
 	return r
 }
 
 // keyOf returns the template that a map is looked up with.
-func (c *converter) keyOf(r request, m *mapping) string {
+func (r request) keyOf(m *mapping) string {
 	key, isBound := r.variables["key of "+m.d.Arg(1)]
 	if !isBound {
-		return c.expand(r, m.d.Arg(0))
+		return r.expand(m.d.Arg(0))
 	}
 	return mark.ReplaceAllStringFunc(key, func(found string) string { // the requests may have been split by another map since then
-		name, inner := c.mapOf(found)
+		name, inner := r.site.mapOf(found)
 		if value, isSplit := r.variables[name]; isSplit && inner != nil && r.server.firstSets[name] == nil {
 			return value
 		}
@@ -188,9 +187,9 @@ func (c *converter) keyOf(r request, m *mapping) string {
 }
 
 // mapsInKey returns the variables of other maps that a map's key still depends on.
-func (c *converter) mapsInKey(r request, m *mapping) (names []string) {
-	for _, found := range mark.FindAllString(c.keyOf(r, m), -1) {
-		if name, inner := c.mapOf(found); inner != nil && !inner.isVolatile && r.server.firstSets[name] == nil {
+func mapsInKey(r request, m *mapping) (names []string) {
+	for _, found := range mark.FindAllString(r.keyOf(m), -1) {
+		if name, inner := r.site.mapOf(found); inner != nil && !inner.isVolatile && r.server.firstSets[name] == nil {
 			names = append(names, name)
 		}
 	}
@@ -198,8 +197,8 @@ func (c *converter) mapsInKey(r request, m *mapping) (names []string) {
 }
 
 // testMap follows the requests for which a map's variable passes a test, and then the others.
-func (c *converter) testMap(r request, name string, m *mapping, t test, then, otherwise, unsure way) []answer {
-	if r.maps++; r.maps > maxMaps || c.isSpent(m.d) {
+func testMap(r request, name string, m *mapping, t test, then, otherwise, unsure way) []answer {
+	if r.maps++; r.maps > maxMaps || r.conv.isSpent(m.d) {
 		return unsure(r)
 	}
 	fails := func(e entry) bool {
@@ -209,78 +208,78 @@ func (c *converter) testMap(r request, name string, m *mapping, t test, then, ot
 	if _, hasCaptures := r.variables["1"]; hasCaptures && slices.ContainsFunc(m.regexes, fails) { // an expression that matches replaces them
 		r = r.withLostCaptures()
 	}
-	compare := func(r request) []answer { return c.compare(r, r.variables[name], t, then, otherwise, unsure) }
-	if inner := c.mapsInKey(r, m); inner != nil && (t.isAny || unknownName(c.keyOf(r, m)) == "") {
-		return c.splitValues(r, inner, func(r request) []answer {
-			if value, ok := c.lookUp(r, m); ok {
+	compare := func(r request) []answer { return splitByTest(r, r.variables[name], t, then, otherwise, unsure) }
+	if inner := mapsInKey(r, m); inner != nil && (t.isAny || unknownName(r.keyOf(m)) == "") {
+		return splitValues(r, inner, func(r request) []answer {
+			if value, ok := lookUp(r, m); ok {
 				return compare(r.set(name, value))
 			}
-			if r.lead(c.keyOf(r, m)) == "" { // it may be empty, and then nginx tries no expression
+			if r.lead(r.keyOf(m)) == "" { // it may be empty, and then nginx tries no expression
 				return unsure(r)
 			}
-			return c.splitMap(r, name, m, compare, unsure)
+			return splitMap(r, name, m, compare, unsure)
 		})
 	}
-	if settings := c.settingsOf(r, unknown(name)); settings != nil {
-		return c.splitSettings(r, name, settings, t, then, otherwise, unsure)
+	if settings := settingsOf(r, unknown(name)); settings != nil {
+		return splitSettings(r, name, settings, t, then, otherwise, unsure)
 	}
-	return c.splitMap(r, name, m, compare, unsure)
+	return splitMap(r, name, m, compare, unsure)
 }
 
 // settingsOf returns those of a template that is the variable of a map for a raw part of the request, or else nil.
-func (c *converter) settingsOf(r request, template string) (settings []setting) {
-	if settings = c.refererSettings(r, template); settings != nil {
+func settingsOf(r request, template string) (settings []setting) {
+	if settings = refererSettings(r, template); settings != nil {
 		return settings
 	}
-	name, m := c.mapOf(template)
+	name, m := r.site.mapOf(template)
 	if r.maps++; m == nil || m.isOpaque || m.isOfPaths() || r.maps > maxMaps {
 		return nil
 	}
-	part := c.rawPart(r, c.keyOf(r, m))
+	part := r.rawPart(r.keyOf(m))
 	if part == "" || m.d.Name == "geo" && part != draft.Client {
 		return nil
 	}
 	// No two literals match one value, so those with the same result can stand together.
 	entries := slices.SortedStableFunc(slices.Values(m.literals), func(a, b entry) int { return strings.Compare(a.value, b.value) })
 	matchesNothing := func(e entry) bool {
-		return e.isRegex && slices.ContainsFunc(c.rawPatterns(e.test), func(p *pattern.Pattern) bool { return p.MatchString("") })
+		return e.isRegex && slices.ContainsFunc(r.conv.rawPatterns(e.test), func(p *pattern.Pattern) bool { return p.MatchString("") })
 	}
 	if slices.ContainsFunc(m.regexes, matchesNothing) { // nginx tries no expression for an empty value
 		entries = append(entries, entry{value: m.otherwise})
 	}
 	for _, e := range append(entries, m.regexes...) {
-		s := setting{part: part, list: c.listOf(e.test), value: e.value, test: e.test}
+		s := setting{part: part, list: r.conv.listOf(e.test), value: e.value, test: e.test}
 		if s.list == nil {
 			s.list, s.value, s.isTemplate = doubtfulValues(e.test), uncertain(name), true
 		}
 		settings = append(settings, s)
 	}
-	return append(settings, c.lastSettings(r, c.expand(r, m.otherwise))...)
+	return append(settings, lastSettings(r, r.expand(m.otherwise))...)
 }
 
 // lastSettings returns the settings with which a variable has a template for all remaining requests.
-func (c *converter) lastSettings(r request, template string) []setting {
-	if settings := c.settingsOf(r, template); settings != nil {
+func lastSettings(r request, template string) []setting {
+	if settings := settingsOf(r, template); settings != nil {
 		return settings
 	}
 	return []setting{{value: template, isTemplate: true}}
 }
 
 // splitMap follows the requests for each line of a map, with the variable set to its value.
-func (c *converter) splitMap(r request, name string, m *mapping, then, unsure way) []answer {
-	source, entries := c.keyOf(r, m), m.regexes
+func splitMap(r request, name string, m *mapping, then, unsure way) []answer {
+	source, entries := r.keyOf(m), m.regexes
 	switch {
 	case m.isOpaque, m.d.Name == "geo": // settingsOf has its networks, if the client's address is known
 		return unsure(r)
 	case m.isOfPaths() && r.uri == vPath && (source == vPath || source == vTarget || r.exact):
 		if r.zone == "/" {
-			c.report(m.d, "a key matches a path only in its own case, and with any query; one with a query or an escape never matches: give these a route with when.raw")
+			r.conv.log.Report(m.d, "a key matches a path only in its own case, and with any query; one with a query or an escape never matches: give these a route with when.raw")
 		}
 		if value, ok := m.byKey[lowerASCII(r.zone)]; ok && r.exact {
-			return then(r.set(name, c.expand(r, value)))
+			return then(r.set(name, r.expand(value)))
 		}
 	case source == r.uri:
-		entries = slices.Concat(m.joinedLiterals(), entries)
+		entries = slices.Concat(r.conv.joinedLiterals(m), entries)
 	default:
 		entries = slices.Concat(m.literals, entries)
 	}
@@ -290,36 +289,38 @@ func (c *converter) splitMap(r request, name string, m *mapping, then, unsure wa
 	var from func(r request, at int) []answer
 	from = func(r request, at int) []answer {
 		if at == len(entries) {
-			return then(r.set(name, c.expand(r, m.otherwise)))
+			return then(r.set(name, r.expand(m.otherwise)))
 		}
 		e := entries[at]
 		matches := func(r request) []answer {
 			if e.isRegex && !e.isLiteral && e.re != nil && e.re.NumSubexp() == 0 {
 				r = r.withoutCaptures()
 			}
-			return then(r.set(name, c.expand(r, e.value)))
+			return then(r.set(name, r.expand(e.value)))
 		}
-		return c.compare(r, source, e.test, matches, func(r request) []answer { return from(r, at+1) }, unsure)
+		return splitByTest(r, source, e.test, matches, func(r request) []answer { return from(r, at+1) }, unsure)
 	}
 	return from(r, 0)
 }
 
 // joinedLiterals returns a few patterns for the paths that have the same value.
-func (m *mapping) joinedLiterals() []entry {
+func (c *conversion) joinedLiterals(m *mapping) []entry {
 	const longest = 3000
-	if m.joined != nil {
-		return m.joined
+	joined := c.joined[m]
+	if joined != nil {
+		return joined
 	}
 	open := map[string]int{} // the entry that takes further keys, by its value
 	for _, e := range m.literals {
-		if at, ok := open[e.value]; ok && len(m.joined[at].text) < longest {
-			m.joined[at].text += "|" + pattern.Quote(e.text)
+		if at, ok := open[e.value]; ok && len(joined[at].text) < longest {
+			joined[at].text += "|" + pattern.Quote(e.text)
 		} else {
-			open[e.value], m.joined = len(m.joined), append(m.joined, entry{test: test{text: pattern.Quote(e.text), isRegex: true}, value: e.value})
+			open[e.value], joined = len(joined), append(joined, entry{test: test{text: pattern.Quote(e.text), isRegex: true}, value: e.value})
 		}
 	}
-	for i, e := range m.joined {
-		m.joined[i].re, _ = pattern.FromPCRE("^(?:"+e.text+`)\z`, true) // nil is reported where it is used
+	for i, e := range joined {
+		joined[i].re, _ = pattern.FromPCRE("^(?:"+e.text+`)\z`, true) // nil is reported where it is used
 	}
-	return m.joined
+	c.joined[m] = joined
+	return joined
 }

@@ -31,14 +31,14 @@ func mergeHeaders(d *directive, a, second answer) answer {
 	case maps.Equal(a.headers, second.headers) && a.MaxAge == second.MaxAge:
 		// The file gets the Cache-Control of its own route, so that route must not leave it to the proxy's section.
 		if lends && a.headers["Cache-Control"] != "" {
-			a.from.server.addLender(lender)
+			a.found.addLender(lender)
 		}
 	case lends && second.dir == a.dir:
 		if header := firstLostHeader(second.from, a.from); header != nil && a.Service == "" {
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a POST lacks %s of line %d: add it to this location", header.Arg(0), header.Line)))
 		}
 		// The file gets the headers of its own route, on top of these.
-		a.from.server.addLender(lender, slices.Sorted(maps.Keys(a.headers))...)
+		a.found.addLender(lender, slices.Sorted(maps.Keys(a.headers))...)
 	default:
 		a.Notes = append(a.Notes, mixed)
 	}
@@ -69,12 +69,7 @@ func (a answer) lender() (lender, bool) {
 	if l.exact || l.re != nil && (!isSpread(l.re) || !slices.ContainsFunc(l.re.Heads, isPrefix)) {
 		return lender{location: l}, true
 	}
-	return lender{path: a.uri}, l.server.zones[pattern.Head{Text: a.uri}]
-}
-
-// addLender records that other routes send a lender's files, and which of their headers those files must not get.
-func (s *server) addLender(l lender, foreignHeaders ...string) {
-	s.lenders[l] = unique(slices.Concat(s.lenders[l], foreignHeaders))
+	return lender{path: a.uri}, a.found.hasZone(a.uri)
 }
 
 // fallbackPages returns the paths of the files that a server's try_files fall back to. With a zone, such a file keeps its own headers.
@@ -93,9 +88,9 @@ func (f candidate) isFile() bool { return !f.isScript }
 
 // removeHeaders lets a route take back the headers of the routes whose index or fallback its file is.
 func (a *answer) removeHeaders() {
-	names, lends := a.from.server.lenders[lender{location: a.from.location()}]
+	names, lends := a.found.lenders[lender{location: a.from.location()}]
 	if !lends && a.exact {
-		names, lends = a.from.server.lenders[lender{path: a.zone}]
+		names, lends = a.found.lenders[lender{path: a.zone}]
 	}
 	if a.Status != 0 || !lends {
 		return
@@ -167,21 +162,21 @@ func lostHeaders(a, failure answer) []string {
 
 // checkHeadersByQuery reports headers that depend on the query, for a file or script that requests reach with a new one.
 // The proxy gives it the headers of its own route, which reads the query that the client has sent.
-func (c *converter) checkHeadersByQuery(r request) []draft.Note {
+func checkHeadersByQuery(r request) []draft.Note {
 	l := r.scope.location()
-	if r.query == vQuery || !r.relocated || !slices.ContainsFunc(c.inputsOfHeaders(l), isOfQuery) {
+	if r.query == vQuery || !r.relocated || !slices.ContainsFunc(r.site.inputsOfHeaders(l), isOfQuery) {
 		return nil
 	}
 	return []draft.Note{note(r.cause, fmt.Sprintf("the headers of line %d follow the client's query, where nginx reads the new one: pass the query on unchanged, or let the application set them", l.d.Line))}
 }
 
 // inputsOfHeaders returns the variables that a location's headers depend on, also by way of map, set and if.
-func (c *converter) inputsOfHeaders(l *scope) []string {
-	names := c.variablesIn(strings.Join(l.headerTexts(), " "))
+func (all *Site) inputsOfHeaders(l *scope) []string {
+	names := all.variablesIn(strings.Join(l.headerTexts(), " "))
 	for _, st := range slices.Backward(slices.Concat(l.server.script.general, l.script.general)) {
 		for _, d := range append([]*directive{st.d}, st.d.Block...) {
 			if d.Name == "add_header" || d.Name == "expires" || d.Name == "set" && slices.Contains(names, nameOf(d.Arg(0))) {
-				names = unique(append(names, c.variablesIn(st.d.Arg(0)+" "+strings.Join(d.Args, " "))...))
+				names = unique(append(names, all.variablesIn(st.d.Arg(0)+" "+strings.Join(d.Args, " "))...))
 			}
 		}
 	}

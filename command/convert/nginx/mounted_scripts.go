@@ -58,12 +58,12 @@ func (l *scope) hasSlashOnlyInAlias() bool {
 
 // noteSlashOfAlias names the hole that the result shares with nginx in such a location, unless refuseWithoutSlash closes it.
 // It also points out an alias that lacks the final slash of its location.
-func (c *converter) noteSlashOfAlias(l *scope) {
+func (rd *reader) noteSlashOfAlias(l *scope) {
 	if l.hasSlashOnlyInAlias() && !l.lacksSlashOfAlias() {
-		c.out.Notes = append(c.out.Notes, remark(l.d, "as in nginx, "+l.path+"x gets the file of "+l.path+"/x without the rules for that path: write the location as "+l.path+"/"))
+		rd.log.Remark(l.d, "as in nginx, "+l.path+"x gets the file of "+l.path+"/x without the rules for that path: write the location as "+l.path+"/")
 	}
 	if dir := l.dirWithoutSlashInAlias(); dir != "" && !strings.Contains(l.last("root").Arg(0), "$") && l.re == nil && !l.exact {
-		c.out.Notes = append(c.out.Notes, remark(l.last("root"), "as in nginx, "+dir+"x gets the file "+l.last("root").Arg(0)+"x: if you mean a directory, end the alias with a slash, and convert again"))
+		rd.log.Remark(l.last("root"), "as in nginx, "+dir+"x gets the file "+l.last("root").Arg(0)+"x: if you mean a directory, end the alias with a slash, and convert again")
 	}
 }
 
@@ -71,21 +71,21 @@ func passesToFastCGI(l *scope) bool { return l.handler != nil && l.handler.Name 
 
 // refuseWithoutSlash answers the clients that ask for "/appdata/a" where lacksSlashOfAlias holds. nginx sends them the file of
 // "/app/data/a", without the rules for that path. It returns nil for all other requests.
-func (c *converter) refuseWithoutSlash(r request, guards draft.Guards) []answer {
+func refuseWithoutSlash(r request, guards draft.Guards) []answer {
 	l := r.scope.alias()
 	if !l.lacksSlashOfAlias() || r.uri != vPath || strings.HasPrefix(r.zone+"/", l.path+"/") {
 		return nil
 	}
 	text := "a path such as " + l.path + "x gets 404, where nginx takes it for " + l.path + "/x without the rules for that path: " +
 		"write the location as " + l.path + "/, and let an exact location redirect " + l.path
-	return []answer{c.findNoFile(r.with(note(l.d, text)), guards)}
+	return []answer{findNoFile(r.with(note(l.d, text)), guards)}
 }
 
 // findNoFile returns an answer without candidates, whose requests get 404. A route with respond would count as an access
 // rule, and also reject other requests that lead to its paths.
-func (c *converter) findNoFile(r request, guards draft.Guards) answer {
-	a := c.begin(r, guards)
-	a.dir, a.Hint = fixedDir(c.rootOf(r)+"/"), a.Hint+"-missing"
+func findNoFile(r request, guards draft.Guards) answer {
+	a := beginAnswer(r, guards)
+	a.dir, a.Hint = fixedDir(r.root()+"/"), a.Hint+"-missing"
 	return a
 }
 
@@ -124,18 +124,18 @@ func (l *scope) dirOfCapturedScripts() string {
 func (r request) leavesToMountZone(l *scope) bool {
 	dir := l.dirOfCapturedScripts()
 	isClientsPath := r.uri == vPath || r.isOwnIndex()
-	return isClientsPath && !r.exact && len(dir) > len(r.zone) && r.server.zones[pattern.Head{Text: dir, Open: true}] && strings.HasPrefix(l.re.Lead, dir)
+	return isClientsPath && !r.exact && len(dir) > len(r.zone) && r.found.hasZoneBelow(dir) && strings.HasPrefix(l.re.Lead, dir)
 }
 
 // withRestForCapture writes the capture that names a script as what follows the zone's prefix.
-func (c *converter) withRestForCapture(r request) request {
+func withRestForCapture(r request) request {
 	l := r.scope.location()
 	dir := l.dirOfCapturedScripts()
 	isLastMatch := r.uri == r.locatedAs && l.script.onlyTestsFiles() // so no later expression has replaced $1
 	if dir == "" || !isLastMatch || !strings.HasPrefix(r.uri, vPath) || !strings.HasPrefix(r.zone, dir) || isFixed(r.variables["1"]) {
 		return r
 	}
-	r, rest := c.after(r, l.re.LeadOfTail())
+	r, rest := r.after(l.re.LeadOfTail())
 	return r.set("1", rest)
 }
 
@@ -176,17 +176,17 @@ var (
 // byScriptEndings answers for a location such as `\.php` in an alias, which also takes "/a.phps". A route would send that file,
 // and php-fpm refuses it. So such paths get a route that finds no file. A location that is not only for PHP is left as it is,
 // because its server may run a file of any name.
-func (c *converter) byScriptEndings(r request, guards draft.Guards, run way) []answer {
-	zone := c.prefix(r.zone)
+func byScriptEndings(r request, guards draft.Guards, run way) []answer {
+	zone := r.zonePaths()
 	if r.scope.alias() == nil || r.uri != vPath || r.exact || r.pattern == nil || !r.scope.onlyRefusesMissing() ||
-		!r.scope.namesRequestedFile() || c.Covers(scriptPath, zone, r.pattern) || !c.Covers(mentionsPHP, zone, r.pattern) {
+		!r.scope.namesRequestedFile() || r.patterns.Covers(scriptPath, zone, r.pattern) || !r.patterns.Covers(mentionsPHP, zone, r.pattern) {
 		return run(r)
 	}
-	scripts := c.compiled(r.pattern.Source + "(?:$|/)")
-	if scripts == nil || !c.Covers(phpScript, zone, scripts) || !c.Covers(scripts, zone, r.pattern, phpScript) {
+	scripts := r.patterns.Compiled(r.pattern.Source + "(?:$|/)")
+	if scripts == nil || !r.patterns.Covers(phpScript, zone, scripts) || !r.patterns.Covers(scripts, zone, r.pattern, phpScript) {
 		return run(r)
 	}
-	return append(run(r.narrowed(scripts)), c.findNoFile(r.with(c.checkSplit(r)...), guards))
+	return append(run(r.narrowed(scripts)), findNoFile(r.with(checkSplit(r)...), guards))
 }
 
 // namesRequestedFile reports whether a scope's script is the file that its prefix alias gives for a path.

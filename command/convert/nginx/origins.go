@@ -24,29 +24,29 @@ func (r request) denyNewPath(cause *directive, reason string) answer {
 
 // denyOrigins has locate deny the requests that may get these bypassed locations. If that is not possible for one of them,
 // it denies none and returns that one.
-func (c *converter) denyOrigins(lost []bypass) *bypass {
+func denyOrigins(patterns *pattern.Comparer, lost []bypass) *bypass {
 	lost = slices.DeleteFunc(lost, func(b bypass) bool { return b.from.origins.has(b) })
-	patterns := make([]*pattern.Pattern, len(lost))
+	origins := make([]*pattern.Pattern, len(lost))
 	for i, b := range lost {
-		if b.from.server.originDenials+len(lost) > maxOrigins {
+		if b.from.found.originDenials+len(lost) > maxOrigins {
 			return &b
 		}
 		prefix := b.location.prefixAround()
-		if patterns[i] = c.originsOf(*b.from, prefix, b.lost); patterns[i] == nil { // a simpler target may have some
-			patterns[i] = c.originsOf(*b.from, prefix, c.patternOf(b.location))
+		if origins[i] = (*b.from).originsOf(prefix, b.lost); origins[i] == nil { // a simpler target may have some
+			origins[i] = (*b.from).originsOf(prefix, patternOf(patterns, b.location))
 		}
-		if patterns[i] == nil {
+		if origins[i] == nil {
 			return &b
 		}
 	}
 	for i, b := range lost {
 		r := *b.from
 		r.origins.done = append(r.origins.done, b)
-		if r.pattern = patterns[i]; c.Overlap(c.prefix(r.zone), r.pattern) {
+		if r.pattern = origins[i]; patterns.Overlap(patterns.Prefix(r.zone), r.pattern) {
 			denial := r.denyNewPath(r.cause, fmt.Sprintf("only those whose new path may get the location of line %d, "+mayRejectIt, b.location.d.Line))
 			denial.Hint += "-to-" + b.location.hint()
 			r.origins.denials = append(r.origins.denials, denial)
-			r.server.originDenials++
+			r.found.originDenials++
 		}
 	}
 	return nil
@@ -64,28 +64,28 @@ func (all *deniedOrigins) has(b bypass) bool {
 
 // originsOf returns a pattern for the clients' paths whose new path may begin with a prefix and match a target. It returns nil if it finds
 // none that is narrower than the request's own.
-func (c *converter) originsOf(r request, prefix string, target *pattern.Pattern) *pattern.Pattern {
+func (r request) originsOf(prefix string, target *pattern.Pattern) *pattern.Pattern {
 	if r.isIndex {
 		return nil
 	}
 	from, template := r.pattern, r.uri
 	if from == nil || !capture.MatchString(template) {
-		from = c.compiled("^" + pattern.Quote(r.zone) + "(.*)$")
+		from = r.patterns.Compiled("^" + pattern.Quote(r.zone) + "(.*)$")
 		template = strings.NewReplacer(vPath, r.zone+"${1}", vRest, "${1}").Replace(template)
 	}
 	key := [4]string{from.Source, template, prefix, target.Source}
-	origins, isKnown := c.origins[key]
+	origins, isKnown := r.conv.origins[key]
 	if !isKnown {
 		origins = from.Origins(template, prefix, target)
-		c.origins[key] = origins
+		r.conv.origins[key] = origins
 	}
-	switch zone := c.prefix(r.zone); {
-	case origins == nil, c.Covers(origins, zone, r.pattern):
+	switch zone := r.zonePaths(); {
+	case origins == nil, r.patterns.Covers(origins, zone, r.pattern):
 		return nil
 	case from == r.pattern:
 		return origins
 	default:
-		return c.Both(zone, r.pattern, origins)
+		return r.patterns.Both(zone, r.pattern, origins)
 	}
 }
 
@@ -98,9 +98,9 @@ func (l *scope) prefixAround() string {
 }
 
 // patternOf returns the pattern for the paths of a location. For a regular expression, it ignores the locations around it.
-func (c *converter) patternOf(l *scope) *pattern.Pattern {
+func patternOf(patterns *pattern.Comparer, l *scope) *pattern.Pattern {
 	if l.exact {
-		return c.compiled("^" + pattern.Quote(l.path) + `\z`)
+		return patterns.Compiled("^" + pattern.Quote(l.path) + `\z`)
 	}
-	return cmp.Or(l.re, c.prefix(l.path))
+	return cmp.Or(l.re, patterns.Prefix(l.path))
 }

@@ -14,30 +14,30 @@ import (
 const giveScriptsALocation = `: move fastcgi_pass into a location for \.php$`
 
 // separateScripts splits such answers into one for the paths of scripts and one for all other paths.
-func (c *converter) separateScripts(answers []answer) (out []answer) {
+func separateScripts(patterns *pattern.Comparer, answers []answer) (out []answer) {
 	for _, a := range answers {
 		a.files = unique(a.files)
 		own := slices.IndexFunc(a.files, candidate.isOwnScript)
 		switch {
 		case a.mayRunUploads():
-			out = append(out, c.keepUploadsFromRunning(a, out))
+			out = append(out, keepUploadsFromRunning(a, out))
 		case own < 0, len(a.files) == 1:
 			out = append(out, a)
 		case !a.runsNamedScript():
 			out = append(out, a.withoutOwnScript().withAdvice("nginx sends the source of a script from here instead of running it, and Rondel does not"))
-		case a.exact, c.Covers(scriptPath, c.prefix(a.zone), a.Pattern):
+		case a.exact, patterns.Covers(scriptPath, patterns.Prefix(a.zone), a.Pattern):
 			out = append(out, a.withoutSources())
 		default:
-			out = append(out, c.splitByScripts(a)...)
+			out = append(out, splitByScripts(a)...)
 		}
 	}
 	return out
 }
 
 // splitByScripts denies an answer whose paths no pattern can divide, or whose candidates need its captures.
-func (c *converter) splitByScripts(a answer) []answer {
+func splitByScripts(a answer) []answer {
 	scripts := a.withoutSources()
-	scripts.Pattern = c.Both(c.prefix(a.zone), a.Pattern, c.compiled(anyExtensionOf(wildcardsIn(a.Scripts))+"(?:$|/)"))
+	scripts.Pattern = a.patterns.Both(a.zonePaths(), a.Pattern, a.patterns.Compiled(anyExtensionOf(wildcardsIn(a.Scripts))+"(?:$|/)"))
 	if scripts.Pattern == nil || slices.ContainsFunc(scripts.files, candidate.hasCapture) {
 		return []answer{a.denied(a.from.location().d, "a route cannot tell the scripts of this location from its other files"+giveScriptsALocation)}
 	}

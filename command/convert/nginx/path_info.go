@@ -11,8 +11,8 @@ import (
 // A route gives a script what follows its name in the candidate. With a fixed SCRIPT_FILENAME, nothing follows it there.
 
 // fixedScript returns the candidate for a fixed script that many paths run. It reports if that lacks a part of the path.
-func (c *converter) fixedScript(r request, script string) (string, []draft.Note) {
-	paths, d, info := c.presentPaths(r), r.scope.param("SCRIPT_FILENAME"), r.scope.param("PATH_INFO").Arg(1)
+func fixedScript(r request, script string) (string, []draft.Note) {
+	paths, d, info := r.presentPaths(), r.scope.param("SCRIPT_FILENAME"), r.scope.param("PATH_INFO").Arg(1)
 	if r.exact && r.uri == vPath {
 		paths = []*pattern.Pattern{pattern.Exact(r.zone)}
 	}
@@ -20,9 +20,9 @@ func (c *converter) fixedScript(r request, script string) (string, []draft.Note)
 	switch {
 	case info == "$uri", info == "$fastcgi_script_name":
 		return script + r.uri, nil
-	case d == nil, !c.Overlap(append(paths, withPathInfo)...) && !c.splitsElsewhere(r.scope, paths):
+	case d == nil, !r.patterns.Overlap(append(paths, withPathInfo)...) && !splitsElsewhere(r.patterns, r.scope, paths):
 		return script, nil
-	case r.uri == vPath && c.Covers(c.compiled("^"+pattern.Quote(script)+"(?:/|$)"), paths...):
+	case r.uri == vPath && r.patterns.Covers(r.patterns.Compiled("^"+pattern.Quote(script)+"(?:/|$)"), paths...):
 		return vPath, nil
 	case strings.Contains(info, "$") && !r.scope.losesPathInfo():
 		return script, []draft.Note{note(d, "the script gets no PATH_INFO"+remedy)}
@@ -55,12 +55,12 @@ var (
 )
 
 // matchesByPathInfo reports whether an answer may get a script with PATH_INFO, but not its own path. So `/api/.*\.php$` gets "/a.php/api/b.php".
-func (c *converter) matchesByPathInfo(a answer) bool {
+func matchesByPathInfo(a answer) bool {
 	if a.Pattern == nil {
 		return false
 	}
 	ofOwnScripts := scriptAndPathInfo.Origins("${1}", a.zone, a.Pattern)
-	return ofOwnScripts == nil || !c.Covers(ofOwnScripts, c.prefix(a.zone), a.Pattern, afterOrdinaryScript)
+	return ofOwnScripts == nil || !a.patterns.Covers(ofOwnScripts, a.zonePaths(), a.Pattern, afterOrdinaryScript)
 }
 
 // group matches a group in an expression, which may have others within it.
@@ -86,7 +86,7 @@ func splitOf(d *directive) *pattern.Pattern {
 }
 
 // splitsElsewhere reports whether fastcgi_split_path_info may divide one of some paths elsewhere than after the name of a script.
-func (c *converter) splitsElsewhere(s *scope, paths []*pattern.Pattern) bool {
+func splitsElsewhere(patterns *pattern.Comparer, s *scope, paths []*pattern.Pattern) bool {
 	d := s.last("fastcgi_split_path_info")
 	if d == nil {
 		return false
@@ -96,36 +96,36 @@ func (c *converter) splitsElsewhere(s *scope, paths []*pattern.Pattern) bool {
 		return true
 	}
 	script, rest := split.Group(1), split.Group(2)
-	keepsWholePath := twoGroups.MatchString(d.Arg(0)) && takesTheRest.MatchString(d.Arg(0)) && c.Covers(c.compiled("^"+script+rest+"$"), split)
-	isUsual := keepsWholePath && c.Covers(endsLikeScript, c.compiled("^"+script+"$"))
-	return !isUsual && c.Overlap(append(paths, split, withoutDoubleSlash)...)
+	keepsWholePath := twoGroups.MatchString(d.Arg(0)) && takesTheRest.MatchString(d.Arg(0)) && patterns.Covers(patterns.Compiled("^"+script+rest+"$"), split)
+	isUsual := keepsWholePath && patterns.Covers(endsLikeScript, patterns.Compiled("^"+script+"$"))
+	return !isUsual && patterns.Overlap(append(paths, split, withoutDoubleSlash)...)
 }
 
 // problemOfSplit says why $fastcgi_script_name may name another file than the script in a request's path, or returns "".
-func (c *converter) problemOfSplit(r request) string {
-	if !c.splitsElsewhere(r.scope, c.presentPaths(r)) {
+func problemOfSplit(r request) string {
+	if !splitsElsewhere(r.patterns, r.scope, r.presentPaths()) {
 		return ""
 	}
 	d := r.scope.last("fastcgi_split_path_info")
 	switch split := splitOf(d); {
 	case split == nil: // checkSplit reports it
-	case !c.Overlap(mentionsScript, c.compiled("^"+split.Group(1)+"$")):
+	case !r.patterns.Overlap(mentionsScript, r.patterns.Compiled("^"+split.Group(1)+"$")):
 		return `fastcgi_split_path_info ends the script's name at no usual extension: write ^(.+?\.php)(/.*)$ if that is meant`
-	case !beginsWithGroup.MatchString(d.Arg(0)) || !c.Covers(c.compiled("^"+split.Group(1)), split):
+	case !beginsWithGroup.MatchString(d.Arg(0)) || !r.patterns.Covers(r.patterns.Compiled("^"+split.Group(1)), split):
 		return "fastcgi_split_path_info leaves out the beginning of the script's path: use a location with a prefix and an alias, and SCRIPT_FILENAME $request_filename"
 	}
 	return ""
 }
 
 // checkSplit reports a fastcgi_split_path_info that gives a script another name or PATH_INFO than a route does.
-func (c *converter) checkSplit(r request) []draft.Note {
+func checkSplit(r request) []draft.Note {
 	switch d := r.scope.last("fastcgi_split_path_info"); {
-	case c.splitsElsewhere(r.scope, c.presentPaths(r)):
+	case splitsElsewhere(r.patterns, r.scope, r.presentPaths()):
 		return []draft.Note{note(d, `PATH_INFO is what follows the script's name, although this line divides the path elsewhere: write ^(.+?\.php)(/.*)$ if that is meant`)}
-	case d != nil && strings.HasPrefix(r.scope.last("fastcgi_index").Arg(0), "/") && c.Overlap(append(c.presentPaths(r), withPathInfo)...):
+	case d != nil && strings.HasPrefix(r.scope.last("fastcgi_index").Arg(0), "/") && r.patterns.Overlap(append(r.presentPaths(), withPathInfo)...):
 		return []draft.Note{note(r.scope.last("fastcgi_index"), "a path such as /a.php/ gets the PATH_INFO /, where nginx appends this name: remove its first slash")}
-	case d == nil, isFixed(r.uri), !c.Overlap(r.pattern, c.compiled(`\.php[^/.]+$`)):
-	case splitOf(d).Matches("/a.phpb") && !c.Covers(scriptPath, r.pattern): // the first case has taken a line without a pattern
+	case d == nil, isFixed(r.uri), !r.patterns.Overlap(r.pattern, r.patterns.Compiled(`\.php[^/.]+$`)):
+	case splitOf(d).Matches("/a.phpb") && !r.patterns.Covers(scriptPath, r.pattern): // the first case has taken a line without a pattern
 		return []draft.Note{note(d, "PATH_INFO begins only at a slash after the script's name: check that no link continues a name such as index.php without one")}
 	}
 	return nil

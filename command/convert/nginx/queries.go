@@ -48,7 +48,7 @@ var (
 )
 
 // checkQuery reports how a new query differs. nginx joins its parts as text, and Rondel keeps a client from changing its parameters.
-func (c *converter) checkQuery(r request, d *directive, query string) request {
+func (r request) checkQuery(d *directive, query string) request {
 	own, keeps := ownQuery(query)
 	var names, cases []string
 	for parameter := range strings.SplitSeq(own, "&") {
@@ -59,7 +59,7 @@ func (c *converter) checkQuery(r request, d *directive, query string) request {
 	if keeps && names != nil {
 		cases = append(cases, `if a client sends its own parameter "`+strings.Join(unique(names), `" or "`)+`", which Rondel drops`)
 	}
-	if parts := r.settled(strings.Join(urlMark.FindAllString(own, -1), "")); c.Overlap(c.textsOf(r, "/"+parts), withQuerySyntax) {
+	if parts := r.settled(strings.Join(urlMark.FindAllString(own, -1), "")); r.patterns.Overlap(r.textsOf("/"+parts), withQuerySyntax) {
 		cases = append(cases, "if the text that it takes from the URL has an &, + or %, which Rondel escapes")
 	}
 	if cases == nil {
@@ -72,9 +72,9 @@ var finalPathMark = regexp.MustCompile(pathMark.String() + "$")
 
 // withQueryOfPath is for a URL in proxy_pass after a rewrite to $request_uri. For nginx, the client's query is then the end of
 // the path. So the application gets it if the URL ends in a part of the path that can hold it.
-func (c *converter) withQueryOfPath(r request, pass *directive) request {
+func withQueryOfPath(r request, pass *directive) request {
 	outcome := "the application gets no query"
-	if end := finalPathMark.FindString(r.uri); end != "" && c.Overlap(c.textsOf(r, "/"+end), c.compiled(`\?a=b$`)) {
+	if end := finalPathMark.FindString(r.uri); end != "" && r.patterns.Overlap(r.textsOf("/"+end), r.patterns.Compiled(`\?a=b$`)) {
 		r.query, outcome = vQuery, "the application gets the client's query"
 	}
 	return r.with(note(pass, outcome+", where nginx passes what this URL has of $request_uri: to remove a prefix and keep all escapes, use strip_prefix without clean_path"))

@@ -12,10 +12,10 @@ import (
 )
 
 // rawPart returns the key of when.raw that has exactly the value of a template, or "".
-func (c *converter) rawPart(r request, value string) string {
+func (r request) rawPart(value string) string {
 	name := unknownName(value)
 	switch {
-	case c.definedBy[name] != "": // its name may look like that of a header
+	case r.site.definedBy[name] != "": // its name may look like that of a header
 		return ""
 	case value == vTarget:
 		return draft.Target
@@ -23,7 +23,7 @@ func (c *converter) rawPart(r request, value string) string {
 		return draft.Query
 	case value == vHostHeader:
 		return draft.Header + "Host"
-	case name == "remote_addr" && c.knowsClient(r):
+	case name == "remote_addr" && knowsClient(r):
 		return draft.Client
 	case name == "server_protocol" && r.hasSameProtocols():
 		return draft.Protocol
@@ -56,7 +56,7 @@ func (s *server) readsUnderscores() bool {
 }
 
 // rawPatterns returns those for an expression, or nil if it has no form in RE2.
-func (c *converter) rawPatterns(t test) []*pattern.Pattern {
+func (c *conversion) rawPatterns(t test) []*pattern.Pattern {
 	key := test{text: t.text, ignoresCase: t.ignoresCase}
 	list, known := c.rawForms[key]
 	if !known {
@@ -67,7 +67,7 @@ func (c *converter) rawPatterns(t test) []*pattern.Pattern {
 }
 
 // listOf returns the list that a value passes if it passes a test, or nil.
-func (c *converter) listOf(t test) (list draft.List) {
+func (c *conversion) listOf(t test) (list draft.List) {
 	switch {
 	case t.network.IsValid():
 		list = draft.List{draft.Network(t.network)}
@@ -103,24 +103,24 @@ func itemsOf(patterns []*pattern.Pattern) (list draft.List) {
 func doubtfulValues(t test) draft.List { return itemsOf(pattern.LoosenRaw(t.text, t.ignoresCase)) }
 
 // compareRaw is compare for a raw part of the request. An expression that no list stands for costs only the values that it may match.
-func (c *converter) compareRaw(r request, part string, t test, yes, no, unsure way) []answer {
-	if list := c.listOf(t); list != nil {
-		passes := func(r request) []answer { return yes(c.rawCaptured(r, part, t)) }
-		return c.splitRaw(r, []branch{{part, list, passes}}, no, unsure)
+func compareRaw(r request, part string, t test, yes, no, unsure way) []answer {
+	if list := r.conv.listOf(t); list != nil {
+		passes := func(r request) []answer { return yes(r.rawCaptured(part, t)) }
+		return splitRaw(r, []branch{{part, list, passes}}, no, unsure)
 	}
 	withoutMatch := no
 	if t.isNegated {
 		withoutMatch = yes
 	}
-	return c.splitRaw(r, []branch{{part, doubtfulValues(t), unsure}}, withoutMatch, unsure)
+	return splitRaw(r, []branch{{part, doubtfulValues(t), unsure}}, withoutMatch, unsure)
 }
 
 // rawCaptured sets the captures of a test that a part has passed. Only redirects can use them, and only those of the target.
-func (c *converter) rawCaptured(r request, part string, t test) request {
+func (r request) rawCaptured(part string, t test) request {
 	if !t.isRegex || t.isLiteral || t.isNegated || t.re == isSet {
 		return r
 	}
-	list, known := c.rawPatterns(t), r.when.Raw[part]
+	list, known := r.conv.rawPatterns(t), r.when.Raw[part]
 	if len(list) > 1 {
 		return r.withLostCaptures()
 	}
@@ -156,7 +156,7 @@ func (t *taken) has(when draft.When) bool {
 }
 
 // splitRaw follows the requests of each branch, and then the others. A request takes the first branch that it passes.
-func (c *converter) splitRaw(r request, branches []branch, otherwise, unsure way) (answers []answer) {
+func splitRaw(r request, branches []branch, otherwise, unsure way) (answers []answer) {
 	left := r // without the exceptions so far
 	follow := func(b branch, passing request) {
 		if b.way == nil || r.taken.has(passing.when) {
@@ -169,7 +169,7 @@ func (c *converter) splitRaw(r request, branches []branch, otherwise, unsure way
 	for i, b := range branches {
 		known := left.when.Raw[b.part]
 		switch {
-		case c.isSpent(r.scope.d):
+		case r.conv.isSpent(r.scope.d):
 			return nil
 		case known.Excludes(b.list):
 			continue
@@ -198,7 +198,7 @@ func (c *converter) splitRaw(r request, branches []branch, otherwise, unsure way
 		case b.way != nil && canPass:
 			follow(b, passing)
 		case b.way != nil && canFail: // the routes for the other requests come first
-			return slices.Concat(answers, c.splitRaw(failing, branches[i+1:], otherwise, unsure), b.way(left), otherwise(r))
+			return slices.Concat(answers, splitRaw(failing, branches[i+1:], otherwise, unsure), b.way(left), otherwise(r))
 		default:
 			return slices.Concat(answers, unsure(left), otherwise(r))
 		}

@@ -12,12 +12,12 @@ import (
 )
 
 // addTrusted translates set_real_ip_from, real_ip_header and the PROXY protocol, which Rondel has for all servers together.
-func (c *converter) addTrusted(listeners []*listener) {
-	p, counts := &c.out.Proxy, map[*scope]int{} // how many networks each block trusts
+func (rd *reader) addTrusted(listeners []*listener) {
+	p, counts := &rd.site.proxy, map[*scope]int{} // how many networks each block trusts
 	for _, l := range listeners {
 		p.ProxyProtocol = p.ProxyProtocol || l.proxyProtocol
 	}
-	for _, s := range c.servers {
+	for _, s := range rd.site.servers {
 		holder := s.holder("set_real_ip_from")
 		if _, known := counts[holder]; known {
 			continue
@@ -27,23 +27,23 @@ func (c *converter) addTrusted(listeners []*listener) {
 			if n, ok := parseNetwork(d.Arg(0)); ok {
 				networks = append(networks, n)
 			} else if d.Arg(0) != "unix:" {
-				c.loseRealIP(d, "this is no address or network")
+				rd.loseRealIP(d, "this is no address or network")
 			}
 		}
 		p.Trusted, counts[holder] = append(p.Trusted, texts(networks)...), len(unique(texts(networks)))
 	}
 	p.Trusted = unique(p.Trusted)
-	for _, s := range c.servers {
+	for _, s := range rd.site.servers {
 		s.trustsFewer = counts[s.holder("set_real_ip_from")] < len(p.Trusted)
-		c.checkRealIP(s)
+		rd.checkRealIP(s)
 	}
 	for _, l := range listeners {
 		if p.ProxyProtocol && (p.Trusted == nil || !l.proxyProtocol) {
 			p.ProxyProtocol = false
-			c.loseRealIP(l.d, "proxy_protocol holds for both listeners, and needs the addresses of the load balancers")
+			rd.loseRealIP(l.d, "proxy_protocol holds for both listeners, and needs the addresses of the load balancers")
 		}
 	}
-	if c.lostRealIP != nil {
+	if rd.site.lostRealIP != nil {
 		p.Trusted, p.ClientHeader, p.ProxyProtocol = nil, "", false
 	}
 }
@@ -52,9 +52,9 @@ const trustsFewer = "trusted_proxies holds for all servers, and this one trusts 
 
 // reportWiderTrust reports the servers whose applications or rules see another client than in nginx.
 func (c *converter) reportWiderTrust() {
-	for _, s := range c.servers {
-		if c.lostRealIP == nil && s.trustsFewer && (s.hasUpstream || s.isGuarded() || s.readsClient()) {
-			c.report(s.d, "the load balancers of other servers can name the client here too, because "+trustsFewer)
+	for _, s := range c.site.servers {
+		if c.site.lostRealIP == nil && s.trustsFewer && (c.conv.findingsOf(s).hasUpstream || s.isGuarded() || s.readsClient()) {
+			c.conv.log.Report(s.d, "the load balancers of other servers can name the client here too, because "+trustsFewer)
 		}
 	}
 }
@@ -72,10 +72,10 @@ func (s *server) readsClient() bool {
 var namesClient = regexp.MustCompile(`(?i)remote_addr|proxy_add_x_forwarded_for`)
 
 // whyOtherClient says why the proxy may take another address for the client than a server does, or else returns "".
-func (c *converter) whyOtherClient(s *server) string {
+func (all *Site) whyOtherClient(s *server) string {
 	switch {
-	case c.lostRealIP != nil:
-		return fmt.Sprintf("clients have other addresses because of line %d", c.lostRealIP.Line)
+	case all.lostRealIP != nil:
+		return fmt.Sprintf("clients have other addresses because of line %d", all.lostRealIP.Line)
 	case s.trustsFewer:
 		return trustsFewer
 	}
@@ -84,50 +84,50 @@ func (c *converter) whyOtherClient(s *server) string {
 
 // overridesBalancer reports whether a line sets a forwarding header to which Rondel would let a trusted proxy contribute.
 // The name is in lower case.
-func (c *converter) overridesBalancer(name, value string) bool {
+func (all *Site) overridesBalancer(name, value string) bool {
 	isOwn := name == "x-forwarded-for" && value == "$remote_addr" || name == "x-forwarded-proto" && value == "$scheme"
-	return isOwn && c.out.Proxy.ClientHeader != ""
+	return isOwn && all.proxy.ClientHeader != ""
 }
 
 // knowsClient reports whether the proxy has the text of $remote_addr for a request. On a listener for both families, nginx writes "::ffff:10.0.0.1".
-func (c *converter) knowsClient(r request) bool {
-	return c.whyOtherClient(r.server) == "" && !r.listener.isDualStack
+func knowsClient(r request) bool {
+	return r.site.whyOtherClient(r.server) == "" && !r.listener.isDualStack
 }
 
 // checkRealIP reports where a server finds the client in another way than the proxy.
-func (c *converter) checkRealIP(s *server) {
+func (rd *reader) checkRealIP(s *server) {
 	lines := s.all("set_real_ip_from")
 	for _, l := range slices.Concat(s.locations, s.regexes) {
 		if own := slices.Concat(l.own["set_real_ip_from"], l.own["real_ip_header"], l.own["real_ip_recursive"]); len(own) > 0 {
-			c.loseRealIP(own[0], "trusted_proxies and client_ip_header hold for all routes")
+			rd.loseRealIP(own[0], "trusted_proxies and client_ip_header hold for all routes")
 		}
 	}
 	switch {
-	case lines != nil && c.out.Proxy.ClientHeader != "" && c.out.Proxy.Recursive != s.isOn("real_ip_recursive"):
-		c.loseRealIP(lines[0], "client_ip_recursive holds for all servers")
+	case lines != nil && rd.site.proxy.ClientHeader != "" && rd.site.proxy.Recursive != s.isOn("real_ip_recursive"):
+		rd.loseRealIP(lines[0], "client_ip_recursive holds for all servers")
 	case lines != nil:
-		c.out.Proxy.Recursive = s.isOn("real_ip_recursive")
-		c.useRealIPHeader(cmp.Or(s.last("real_ip_header"), lines[0]), cmp.Or(s.last("real_ip_header").Arg(0), "X-Real-IP"))
+		rd.site.proxy.Recursive = s.isOn("real_ip_recursive")
+		rd.useRealIPHeader(cmp.Or(s.last("real_ip_header"), lines[0]), cmp.Or(s.last("real_ip_header").Arg(0), "X-Real-IP"))
 	}
 }
 
 // useRealIPHeader has the trusted addresses name the client in a header, or by "proxy_protocol".
-func (c *converter) useRealIPHeader(d *directive, name string) {
-	p := &c.out.Proxy
+func (rd *reader) useRealIPHeader(d *directive, name string) {
+	p := &rd.site.proxy
 	switch {
 	case p.ProxyProtocol != strings.EqualFold(name, "proxy_protocol"):
-		c.loseRealIP(d, "the PROXY protocol names the client exactly where the listeners have it")
+		rd.loseRealIP(d, "the PROXY protocol names the client exactly where the listeners have it")
 	case p.ProxyProtocol:
 	case p.ClientHeader != "" && !strings.EqualFold(p.ClientHeader, name):
-		c.loseRealIP(d, "client_ip_header holds for all servers")
+		rd.loseRealIP(d, "client_ip_header holds for all servers")
 	default:
 		var options config.Proxy
 		p.ClientHeader, options.ClientIPHeader = name, name
-		options.CheckClientIPHeader(func(_ string, _ any, rule string) { c.loseRealIP(d, "client_ip_header "+rule) })
+		options.CheckClientIPHeader(func(_ string, _ any, rule string) { rd.loseRealIP(d, "client_ip_header "+rule) })
 	}
 }
 
-func (c *converter) loseRealIP(d *directive, reason string) {
-	c.lostRealIP = d
-	c.report(d, "clients have the address that connects, until you set trusted_proxies by hand: "+reason)
+func (rd *reader) loseRealIP(d *directive, reason string) {
+	rd.site.lostRealIP = d
+	rd.log.Report(d, "clients have the address that connects, until you set trusted_proxies by hand: "+reason)
 }

@@ -18,15 +18,15 @@ const (
 )
 
 // refererSettings returns the settings of a template that is $invalid_referer. It returns nil for another one, or if no list says the same.
-func (c *converter) refererSettings(r request, template string) []setting {
-	if template != unknown(invalidReferer) || r.referers == nil || c.isUsed[invalidReferer] { // beyond an if, it is not known where nginx computes it first
+func refererSettings(r request, template string) []setting {
+	if template != unknown(invalidReferer) || r.referers == nil || r.site.isUsed[invalidReferer] { // beyond an if, it is not known where nginx computes it first
 		return nil
 	}
 	holder := r.referers.holder("valid_referers")
 	if holder == nil || holder.server == nil {
 		return nil
 	}
-	list := c.validReferers(holder)
+	list := r.conv.validReferers(holder)
 	if list == nil {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (c *converter) refererSettings(r request, template string) []setting {
 }
 
 // validReferers returns the list that the referrers pass which a scope allows, or nil.
-func (c *converter) validReferers(s *scope) draft.List {
+func (c *conversion) validReferers(s *scope) draft.List {
 	args := s.refererArgs()
 	allowsBlocked := slices.Contains(args, "blocked")
 	names := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "none" || arg == "blocked" || isExpression(arg) })

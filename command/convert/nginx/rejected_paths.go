@@ -12,12 +12,12 @@ import (
 
 // orRejection is like orElse, but the route finds no script for the paths that the fallback rejects.
 // The directive is try_files, or an if that tests a file.
-func (c *converter) orRejection(r request, d *directive, first, fallback answer) (answers []answer) {
-	a := c.orElse(r, d, first, fallback)
-	if c.losesRulesOfFallback(r, d, first, fallback) && a.Status == 0 {
-		missing := c.findNoFile(r, first.Guards)
+func orRejection(r request, d *directive, first, fallback answer) (answers []answer) {
+	a := orElse(r, d, first, fallback)
+	if losesRulesOfFallback(r, d, first, fallback) && a.Status == 0 {
+		missing := findNoFile(r, first.Guards)
 		missing.Pattern, missing.When = fallback.Pattern, fallback.When
-		return append(c.refuseAfterScript(r, d, first, missing, "/"), a)
+		return append(refuseAfterScript(r, d, first, missing, "/"), a)
 	}
 	if fallback.refusal != nil { // its own files do not exist below a script, so only its refusal matters from here on
 		fallback = *fallback.refusal
@@ -32,13 +32,13 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 		return []answer{a}
 	case r.scope.handlerInForce() != nil && isFixed(r.uri): // its one script ends the search
 		return []answer{a}
-	case c.allowsPathInfo(r, d): // nginx runs "/a.php/b" too, but perhaps not "/a.php/"
+	case allowsPathInfo(r, d): // nginx runs "/a.php/b" too, but perhaps not "/a.php/"
 		if r.uri == vPath && r.scope.needsMoreThanASlash() {
-			answers = c.refuseAfterScript(r, d, first, fallback, "/$")
+			answers = refuseAfterScript(r, d, first, fallback, "/$")
 		}
 		return append(answers, a)
 	case r.scope.handlerInForce() == nil, r.scope.acceptsDirectories(d): // the search must go on to an index
-		return append(c.refuseAfterScript(r, d, first, fallback, "/"), a)
+		return append(refuseAfterScript(r, d, first, fallback, "/"), a)
 	case a.Status != 0: // the route responds itself
 		return []answer{a}
 	}
@@ -46,10 +46,10 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 }
 
 // losesRulesOfFallback reports whether a fallback is left out although it has rules, which nginx applies to "/a.php/b".
-func (c *converter) losesRulesOfFallback(r request, d *directive, first, fallback answer) bool {
+func losesRulesOfFallback(r request, d *directive, first, fallback answer) bool {
 	rules := fallback.Guards
 	rules.Rate = draft.Rate{}
-	return !r.exact && !first.Include(rules) && r.checkRootOfFallback(d, first, fallback) != nil && !c.allowsPathInfo(r, d)
+	return !r.exact && !first.Include(rules) && r.checkRootOfFallback(d, first, fallback) != nil && !allowsPathInfo(r, d)
 }
 
 // refusalForMissing returns an answer's fallback if that rejects all paths that name no file, with another status than 404. Otherwise it returns nil.
@@ -89,14 +89,14 @@ func (s *scope) runsIndexes() bool {
 }
 
 // runsOwnScriptInstead reports whether a route may run the script or the index at the client's own path, if that of a new path or of a capture is missing.
-func (c *converter) runsOwnScriptInstead(a *answer) bool {
+func runsOwnScriptInstead(a *answer) bool {
 	isCaptured := len(a.files) > 0 && a.files[0].isScript && firstCapture.MatchString(a.files[0].path) && a.from.alias() == nil
 	namesOtherScript := isCaptured || a.isRewritten && a.uri != vPath
 	endsAtFixedScript := a.fixedScripts() != nil
 	if !namesOtherScript || endsAtFixedScript || a.Rewrite != "" || !slices.ContainsFunc(a.Scripts, isInEveryDirectory) {
 		return false
 	}
-	runsByName := a.from.handlerInForce() != nil && slices.ContainsFunc(a.Scripts, isWildcard) && c.Overlap(c.prefix(a.zone), a.Pattern, scriptPath)
+	runsByName := a.from.handlerInForce() != nil && slices.ContainsFunc(a.Scripts, isWildcard) && a.patterns.Overlap(a.zonePaths(), a.Pattern, scriptPath)
 	return runsByName || a.hasDirectoryAtOwnPath()
 }
 
@@ -108,10 +108,10 @@ func (a answer) hasDirectoryAtOwnPath() bool {
 
 // refuseAfterScript returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
 // to the fallback, but the route would run the script. following is a regular expression for the text after its extension.
-func (c *converter) refuseAfterScript(r request, d *directive, first, fallback answer, following string) []answer {
-	afterScript := c.compiled(anyExtensionOf(first.Scripts) + following)
-	switch both := c.Both(c.prefix(r.zone), fallback.Pattern, afterScript); {
-	case !c.Overlap(c.prefix(r.zone), fallback.Pattern, afterScript):
+func refuseAfterScript(r request, d *directive, first, fallback answer, following string) []answer {
+	afterScript := r.patterns.Compiled(anyExtensionOf(first.Scripts) + following)
+	switch both := r.patterns.Both(r.zonePaths(), fallback.Pattern, afterScript); {
+	case !r.patterns.Overlap(r.zonePaths(), fallback.Pattern, afterScript):
 		return nil
 	case both == nil:
 		r.pattern, r.when = afterScript, fallback.When

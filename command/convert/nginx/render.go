@@ -13,22 +13,36 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
+// renderer turns the answers of a server into rules, once all its requests have been followed.
+type renderer struct {
+	conv *conversion
+
+	links         map[string][]string // the option for each root
+	wellKnownDirs map[string][]string // see addWellKnownScripts
+	filesSeen     int                 // entries that the search for links has read
+}
+
+// newRenderer returns that of a conversion.
+func newRenderer(conv *conversion) *renderer {
+	return &renderer{conv: conv, links: map[string][]string{}, wellKnownDirs: map[string][]string{}}
+}
+
 // render turns the templates of an answer into the options of a route.
-func (c *converter) render(a answer) *draft.Rule {
+func (w *renderer) render(a answer) *draft.Rule {
 	if a.Status == notKept {
 		a.Status = 501
 	}
 	a.fitNewPaths()
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)
 	if restInName.MatchString(templates) { // {rest} would begin a segment
-		if p := c.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {
+		if p := w.conv.patterns.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {
 			a = a.withRestAsCapture(p)
 		} else {
-			return c.refuse(a, unknown("uri"))
+			return w.refuse(a, unknown("uri"))
 		}
 	}
 	if found := targetCapture.FindString(a.Rewrite + fmt.Sprint(a.files)); found != "" {
-		return c.refuse(a, unknown(found[len("${target"):len(found)-1]))
+		return w.refuse(a, unknown(found[len("${target"):len(found)-1]))
 	}
 	if a.Location != "" {
 		a.Location = a.renderLocation()
@@ -37,10 +51,10 @@ func (c *converter) render(a answer) *draft.Rule {
 		a.Rewrite = renderTarget(cutQuery(a.Rewrite))
 	}
 	if a.Status == 0 && (a.Service == "" || len(a.files) > 0) {
-		c.renderFiles(&a)
+		w.renderFiles(&a)
 	}
 	if rest := a.Location + a.Rewrite + strings.Join(a.Try, ""); !isFixed(rest) {
-		return c.refuse(a, rest)
+		return w.refuse(a, rest)
 	}
 	a.removeHeaders()
 	a.renderHeaders()
@@ -83,9 +97,9 @@ func (a answer) withRestAsCapture(p *pattern.Pattern) answer {
 }
 
 // refuse returns a rule that responds with 501, because of a template.
-func (c *converter) refuse(a answer, template string) *draft.Rule {
+func (w *renderer) refuse(a answer, template string) *draft.Rule {
 	a.Body = draft.Body{Status: 501}
-	a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "requests get 501: " + c.lacks(a.from.location().d, template)})
+	a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "requests get 501: " + w.conv.site.lacks(a.from.location().d, template)})
 	return &a.Rule
 }
 
@@ -144,11 +158,11 @@ func (a *answer) renderLocation() string {
 }
 
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
-func (c *converter) renderFiles(a *answer) {
+func (w *renderer) renderFiles(a *answer) {
 	root := a.dir
 	if a.keepOwnHeaders(); a.Scripts != nil {
-		c.dropSiblings(a)
-		if c.runsOwnScriptInstead(a) {
+		dropSiblings(a)
+		if runsOwnScriptInstead(a) {
 			*a = a.denied(a.from.location().d, "if the script is missing, the route would run the one at the client's own path: name one script, or give the scripts their own paths")
 			return
 		}
@@ -158,7 +172,7 @@ func (c *converter) renderFiles(a *answer) {
 		isBelow := func() bool {
 			rest, ok := strings.CutPrefix(f.path, root)
 			// With scripts the root has to stay, so a capture without a first slash finds nothing.
-			return ok && (strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, vPath) || c.beginsWithSlash(a.Pattern, rest) || a.Scripts != nil && strings.HasPrefix(rest, "${"))
+			return ok && (strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, vPath) || beginsWithSlash(w.conv.patterns, a.Pattern, rest) || a.Scripts != nil && strings.HasPrefix(rest, "${"))
 		}
 		for !f.isScript && root != "" && !isBelow() {
 			root = strings.TrimSuffix(path.Dir(root), "/")
@@ -190,9 +204,9 @@ func (c *converter) renderFiles(a *answer) {
 	if !hasUsualIndex(a) {
 		a.Index = a.index
 	}
-	if c.addLinks(a); a.Scripts != nil {
-		try = c.renderScripts(a, try)
-		c.addWellKnownScripts(a)
+	if w.addLinks(a); a.Scripts != nil {
+		try = renderScripts(a, try)
+		w.addWellKnownScripts(a)
 	}
 	switch list := strings.Join(try, " "); {
 	case list == "{path} {path}/", list == "":
@@ -225,7 +239,7 @@ func hasUsualIndex(a *answer) bool {
 }
 
 // renderScripts returns the candidates without those that the FastCGI service finds by itself.
-func (c *converter) renderScripts(a *answer, try []string) []string {
+func renderScripts(a *answer, try []string) []string {
 	if a.base != strings.TrimSuffix(a.Root, "/") && a.Params["DOCUMENT_ROOT"] == "" {
 		a.Params = maps.Clone(a.Params)
 		a.Params["DOCUMENT_ROOT"] = cmp.Or(a.base, "/")
@@ -238,7 +252,7 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 			delete(a.Params, "SCRIPT_NAME")
 			return try
 		}
-		a.Notes = append(a.Notes, c.checkSharedScriptName(a, name, runsAny)...)
+		a.Notes = append(a.Notes, checkSharedScriptName(a, name, runsAny)...)
 	}
 	a.checkMovedScripts()
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {
@@ -250,14 +264,14 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 	}
 	for i, name := range try {
 		isScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1 || strings.HasPrefix(name, "{path}.php")
-		if isScript && !a.exact && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
+		if isScript && !a.exact && a.patterns.Overlap(a.zonePaths(), a.Pattern, withPathInfo) {
 			try[i] = a.zone + "{rest}" + strings.TrimPrefix(name, "{path}") // "{path}" would leave a script with PATH_INFO to the next candidate
 		}
 	}
 	if len(try) > 1 || try[0] != "{path}" || !a.files[0].isScript {
 		return try
 	}
-	if a.exact || c.Covers(scriptPath, c.prefix(a.zone), a.Pattern) {
+	if a.exact || a.patterns.Covers(scriptPath, a.zonePaths(), a.Pattern) {
 		a.CatchAll = a.CatchAll || len(a.Scripts) == 1 && strings.HasPrefix(a.zone, a.Scripts[0]) // all its requests name that script
 		return nil
 	}

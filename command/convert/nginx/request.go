@@ -14,6 +14,11 @@ import (
 
 // request stands for all requests that have taken the same way so far. It is copied where ways part.
 type request struct {
+	conv     *conversion
+	site     *Site
+	patterns *pattern.Comparer
+	found    *findings // for its server
+
 	server    *server
 	listener  *listener
 	anyScheme bool   // the server has both
@@ -61,12 +66,20 @@ type request struct {
 	origins      *deniedOrigins // is shared by all requests that got this path together
 }
 
+// newRequest returns one that stands for all requests to a server, before any step.
+func (c *conversion) newRequest(s *server, l *listener) request {
+	return request{conv: c, site: c.site, patterns: c.patterns, found: c.findingsOf(s), server: s, listener: l, scope: s.scope, uri: vPath, query: vQuery}
+}
+
 // way continues a request, and returns its answers. The first that matches counts.
 type way func(request) []answer
 
 // answer is a rule whose options are still templates.
 type answer struct {
 	draft.Rule
+	patterns *pattern.Comparer
+	found    *findings // for its server
+
 	zone             string
 	exact            bool
 	from             *scope
@@ -131,7 +144,7 @@ func (r request) set(name, value string) request {
 
 func (r request) answer() answer {
 	l := r.scope.location()
-	a := answer{zone: r.zone, exact: r.exact, from: r.scope, first: cmp.Or(r.first, l), uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
+	a := answer{patterns: r.patterns, found: r.found, zone: r.zone, exact: r.exact, from: r.scope, first: cmp.Or(r.first, l), uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
 	a.isRewritten, a.MaxBody = r.cause != nil && r.cause.Name == "rewrite", string(r.maxBody)
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}
@@ -153,14 +166,13 @@ func (r request) respond(status int) answer {
 	return a
 }
 
-func denialNote(d *directive, reason string) draft.Note {
-	return note(d, "requests are denied: "+reason)
-}
-
 // deny rejects requests because a guard cannot be kept.
 func (r request) deny(d *directive, reason string) answer {
 	return r.with(denialNote(d, reason)).respond(403)
 }
+
+// zonePaths returns the pattern for the paths that begin with the zone.
+func (a answer) zonePaths() *pattern.Pattern { return a.patterns.Prefix(a.zone) }
 
 // denied returns a refusal for the requests of an answer that cannot be kept.
 func (a answer) denied(d *directive, reason string) answer {
@@ -176,6 +188,9 @@ const notKept = 1501
 func (r request) unable(d *directive, reason string) answer {
 	return r.with(note(d, "requests get 501: "+reason)).respond(notKept)
 }
+
+// zonePaths returns the pattern for the paths that begin with the zone.
+func (r request) zonePaths() *pattern.Pattern { return r.patterns.Prefix(r.zone) }
 
 // knownPath returns the present path, if it is the same for all these requests.
 func (r request) knownPath() (string, bool) {
@@ -208,20 +223,20 @@ func (r request) cutLead() (lead, tail string) {
 	return lead, uri[len(lead):]
 }
 
-// leadOf returns what the present path begins with, even within a capture. A path without a first slash counts as one below "/".
-func (c *converter) leadOf(r request) string {
+// pathLead returns what the present path begins with, even within a capture. A path without a first slash counts as one below "/".
+func (r request) pathLead() string {
 	lead := r.lead(r.uri)
-	if paths := c.pathsOf(r); paths != nil {
+	if paths := r.paths(); paths != nil {
 		lead = max(lead, paths.Lead)
 	}
 	return cmp.Or(lead, "/")
 }
 
-// pathsOf returns a pattern for what the present path may be.
-func (c *converter) pathsOf(r request) *pattern.Pattern { return c.textsOf(r, r.uri) }
+// paths returns a pattern for what the present path may be.
+func (r request) paths() *pattern.Pattern { return r.textsOf(r.uri) }
 
 // textsOf returns a pattern for what a template may stand for.
-func (c *converter) textsOf(r request, template string) *pattern.Pattern {
+func (r request) textsOf(template string) *pattern.Pattern {
 	source := "^"
 	for template != "" {
 		fixed, rest, _ := strings.Cut(template, "${")
@@ -235,7 +250,7 @@ func (c *converter) textsOf(r request, template string) *pattern.Pattern {
 			source += ".*"
 		}
 	}
-	return c.compiled(source + "$")
+	return r.patterns.Compiled(source + "$")
 }
 
 var capture = regexp.MustCompile(`\$\{\d+\}`)
@@ -289,7 +304,7 @@ func (r request) captured(p *pattern.Pattern, value func(n int) string) request 
 }
 
 // after returns what follows a prefix in the present path. The request may need another pattern for that.
-func (c *converter) after(r request, prefix string) (request, string) {
+func (r request) after(prefix string) (request, string) {
 	uri := r.uri
 	switch rest, ok := strings.CutPrefix(uri, vPath); {
 	case ok && r.exact:
@@ -297,7 +312,7 @@ func (c *converter) after(r request, prefix string) (request, string) {
 	case ok && strings.HasPrefix(r.zone, prefix):
 		uri = r.zone + vRest + rest
 	case ok:
-		if p := c.Capturing(prefix, r.pattern); p != nil {
+		if p := r.patterns.Capturing(prefix, r.pattern); p != nil {
 			if p.Source != r.pattern.Text() {
 				r = r.narrowed(p)
 			}

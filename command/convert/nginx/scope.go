@@ -31,11 +31,6 @@ type scope struct {
 
 	exacts, prefixes map[string]*scope
 	regexes          []*scope
-
-	entered        bool     // by an internal redirect or auth_request
-	detours        []detour // that may lead here
-	guardsNewPaths bool     // a route relies on the proxy to apply this location's rules to its new path
-	takesNewPaths  bool     // it is internal, and its route must not reject the new path of another route
 }
 
 // sharedName is the name under which directives inherit together.
@@ -49,11 +44,11 @@ var places = map[string]string{
 	"proxy_pass": "location if limit_except", "fastcgi_pass": "location if", "internal": "location",
 }
 
-func (c *converter) readScope(block *directive, parent *scope) *scope {
+func (rd *reader) readScope(block *directive, parent *scope) *scope {
 	s := &scope{d: block, parent: parent, own: map[string][]*directive{}}
 	if block.Name == "server" {
-		s.server = &server{scope: s, firstSets: map[string]*directive{}, literals: c.literals, byName: map[string]*scope{}, choices: map[string][]choice{}, lenders: map[lender][]string{}, jumpsToRules: map[jumpKey][]*pattern.Pattern{}, hasZones: map[*pattern.Pattern]bool{}, doubts: newDoubts()}
-		c.servers = append(c.servers, s.server)
+		s.server = &server{scope: s, firstSets: map[string]*directive{}, literals: rd.site.literals, byName: map[string]*scope{}, hasZones: map[*pattern.Pattern]bool{}, lines: map[*pattern.Pattern]*directive{}, onlyRejects: map[*pattern.Pattern]bool{}}
+		rd.site.servers = append(rd.site.servers, s.server)
 	} else if parent != nil {
 		s.server = parent.server
 	}
@@ -61,10 +56,10 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 		lowerKeyword(d)
 		r := rowOfLine(d)
 		if in, ok := places[d.Name]; ok && !slices.Contains(strings.Fields(in), block.Name) {
-			c.fail(d, "%s is not allowed in %s", d.Name, block.Name)
+			rd.log.Fail(d, "%s is not allowed in %s", d.Name, block.Name)
 			continue
 		}
-		c.checkExpressions(d)
+		rd.checkExpressions(d)
 		name := d.Name
 		if shared, ok := sharedName[name]; ok {
 			name = shared
@@ -72,66 +67,67 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 		s.own[name] = append(s.own[name], d)
 		switch {
 		case r.effect == harmless:
-			c.noteTuning(d)
+			rd.log.noteTuning(d)
 		case r.unless != "" && d.Arg(0) == r.unless:
 		case d.Name == "proxy_pass_request_body" && slices.ContainsFunc(block.Block, func(d *directive) bool { return d.Name == "internal" }): // of auth_request
 		case strings.HasSuffix(d.Name, "charset") && isUTF8(d.Arg(0)):
 		case d.Name == "types" && (isStockTable(d) || block.Name == "location"): // see readTypes
 		case r.effect == kept:
-			c.readKept(s, d)
+			rd.readKept(s, d)
 		case r.effect == handler:
 			s.handler = d
-			s.addNote(c, note(d, "requests get 501: "+r.differs))
+			rd.addNote(s, note(d, "requests get 501: "+r.differs))
 		case r.effect == guard && (d.Name != "ssl_verify_client" || !strings.HasPrefix(d.Arg(0), "optional")): // "optional" rejects only by an if
 			s.guards = append(s.guards, d)
-			c.out.Notes = append(c.out.Notes, denialNote(d, r.differs))
+			rd.log.Add(denialNote(d, r.differs))
 		default:
-			s.addNote(c, note(d, r.differs))
+			rd.addNote(s, note(d, r.differs))
 		}
 	}
 	s.script.index()
 	return s
 }
 
-func (s *scope) addNote(c *converter, n draft.Note) {
-	s.notes, c.out.Notes = append(s.notes, n), append(c.out.Notes, n)
+func (rd *reader) addNote(s *scope, n draft.Note) {
+	s.notes = append(s.notes, n)
+	rd.log.Add(n)
 }
 
 const compressesMore = "Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: to keep a response uncompressed, send it with \"Cache-Control: no-transform\""
 
-func (c *converter) readKept(s *scope, d *directive) {
+func (rd *reader) readKept(s *scope, d *directive) {
 	switch d.Name {
 	case "server":
-		c.readScope(d, s)
+		rd.readScope(d, s)
 	case "location":
-		c.readLocation(d, s)
+		rd.readLocation(d, s)
 	case "limit_except":
-		s.limit = c.readScope(d, s)
+		s.limit = rd.readScope(d, s)
 	case "if", "return", "rewrite", "set", "break":
-		s.script.steps = append(s.script.steps, c.readStep(d, s))
+		s.script.steps = append(s.script.steps, rd.readStep(d, s))
 	case "proxy_pass", "fastcgi_pass":
 		s.handler, s.server.hasScripts = d, s.server.hasScripts || d.Name == "fastcgi_pass"
 	case "upstream":
-		c.upstreams[strings.ToLower(d.Arg(0))] = d
+		rd.site.upstreams[strings.ToLower(d.Arg(0))] = d
 	case "map":
-		c.maps[strings.ToLower(strings.TrimPrefix(d.Arg(1), "$"))] = c.readMap(d)
+		rd.site.maps[strings.ToLower(strings.TrimPrefix(d.Arg(1), "$"))] = rd.readMap(d)
 	case "geo":
 		m := readGeo(d)
-		c.maps[nameOf(m.d.Arg(1))] = m
+		rd.site.maps[nameOf(m.d.Arg(1))] = m
 	case "limit_req_zone":
 		zone, _ := d.Option("zone")
 		name, _, _ := strings.Cut(zone, ":")
-		c.rates[name] = d
+		rd.site.rates[name] = d
 	case "client_max_body_size":
 		if _, ok := formatSize(d.Arg(0)); !ok {
-			s.addNote(c, note(d, "bodies get the default limit of 1MiB: this is no size"))
+			rd.addNote(s, note(d, "bodies get the default limit of 1MiB: this is no size"))
 		}
 	case "client_body_timeout", "client_header_timeout", "keepalive_timeout", "send_timeout":
-		c.readTimeout(d)
+		rd.readTimeout(d)
 	case "gzip":
-		if d.Arg(0) == "on" && !c.out.Proxy.Compress {
-			c.out.Proxy.Compress = true
-			c.out.Notes = append(c.out.Notes, remark(d, compressesMore))
+		if d.Arg(0) == "on" && !rd.site.proxy.Compress {
+			rd.site.proxy.Compress = true
+			rd.log.Remark(d, compressesMore)
 		}
 	}
 }

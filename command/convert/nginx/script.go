@@ -30,11 +30,11 @@ type step struct {
 // paths returns a pattern for at least those that a rewrite takes.
 func (st *step) paths() *pattern.Pattern { return cmp.Or(st.re, st.wide) }
 
-func (c *converter) readStep(d *directive, s *scope) *step {
+func (rd *reader) readStep(d *directive, s *scope) *step {
 	st := &step{d: d, isForMissingFiles: s.d.Name == "if" && strings.HasPrefix(s.d.Arg(0), "!-") && slices.Contains(ownFile, s.d.Arg(1))}
 	switch d.Name {
 	case "rewrite":
-		if st.re = c.readPattern(d, s.server, d.Arg(0), false); st.re == nil {
+		if st.re = rd.readPattern(d, s.server, d.Arg(0), false); st.re == nil {
 			st.wide = pattern.Loosen(d.Arg(0), false)
 		}
 	case "set":
@@ -46,14 +46,14 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 		if s.server.mayHavePath(nameOf(d.Arg(0))) {
 			s.server.notePathCaptures(d.Arg(2))
 		}
-		st.body = c.readScope(d, s)
+		st.body = rd.readScope(d, s)
 		name, operator := nameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")
 		s.server.tested = append(s.server.tested, name)
 		if name == "uri" && operator == "=" && isPlain(d.Arg(2)) {
-			st.re = c.readPattern(d, s.server, pattern.Exact(d.Arg(2)).Source, false)
+			st.re = rd.readPattern(d, s.server, pattern.Exact(d.Arg(2)).Source, false)
 		} else if operator == "~" || operator == "~*" {
 			if name == "uri" {
-				st.re = c.readPattern(d, s.server, d.Arg(2), operator == "~*")
+				st.re = rd.readPattern(d, s.server, d.Arg(2), operator == "~*")
 			} else {
 				st.re, _ = pattern.FromPCRE(d.Arg(2), operator == "~*") // nil is reported where it is used
 			}
@@ -121,8 +121,8 @@ func (st *step) isElsewhere(zone string) bool {
 	return st.d.Name == "rewrite" && p.Except == nil && !strings.HasPrefix(zone, p.Lead) && !strings.HasPrefix(p.Lead, zone)
 }
 
-// run runs steps, and continues the requests that they do not answer.
-func (c *converter) run(r request, steps []*step, done way) []answer {
+// runSteps runs steps, and continues the requests that they do not answer.
+func runSteps(r request, steps []*step, done way) []answer {
 	for len(steps) > 0 && r.uri == vPath && steps[0].isElsewhere(r.zone) { // a shortcut, since every zone meets every rewrite of the server
 		r, steps = r.withoutCaptures(), steps[1:]
 	}
@@ -130,17 +130,17 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		return done(r)
 	}
 	st := steps[0]
-	if c.isSpent(st.d) {
+	if r.conv.isSpent(st.d) {
 		return nil
 	}
-	next := func(r request) []answer { return c.run(r, steps[1:], done) }
+	next := func(r request) []answer { return runSteps(r, steps[1:], done) }
 	switch st.d.Name {
 	case "set":
-		r = c.bindMaps(r, st.d.Arg(1))
-		name, value := nameOf(st.d.Arg(0)), c.expand(r, st.d.Arg(1))
+		r = r.bindMaps(st.d.Arg(1))
+		name, value := nameOf(st.d.Arg(0)), r.expand(st.d.Arg(1))
 		switch name {
 		case "args":
-			r = c.checkQuery(r, st.d, value)
+			r = r.checkQuery(st.d, value)
 			r.query, r.cause = value, st.d
 			return next(r)
 		case "limit_rate":
@@ -151,9 +151,9 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		r.broken, r.rewritten = r.broken || r.rewritten, false
 		return done(r)
 	case "return":
-		return c.byMaps(r, st.d.Args, r.scope.headerTexts(), func(r request) []answer { return c.answerReturn(r, st.d) })
+		return byMaps(r, st.d.Args, r.scope.headerTexts(), func(r request) []answer { return answerReturn(r, st.d) })
 	case "if":
-		return c.runIf(r, st, func(r request) []answer {
+		return runIf(r, st, func(r request) []answer {
 			if r.scope == r.server.scope && st.body.guards != nil { // in a location, the block's scope has them
 				return []answer{r.deny(st.body.guards[0], whyLost(st.body.guards[0]))}
 			}
@@ -161,11 +161,11 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 				r = r.checkHandlerOfIf(st)
 				r.scope = st.body
 			}
-			return c.run(r, slices.Concat(st.body.script.steps, steps[1:]), done)
+			return runSteps(r, slices.Concat(st.body.script.steps, steps[1:]), done)
 		}, next)
 	}
 	if r = r.withoutCaptures(); st.re == nil {
-		return c.skipRewrite(r, st, "its regular expression has no form in RE2: write a route with a pattern by hand", next, done)
+		return skipRewrite(r, st, "its regular expression has no form in RE2: write a route with a pattern by hand", next, done)
 	}
 	missed := func(r request) []answer {
 		if r.uri == vPath && st.re.Except == nil { // an exception does match the expression
@@ -173,8 +173,8 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		}
 		return next(r)
 	}
-	return c.split(r, st.re, func(r request) []answer { return c.rewrite(r, st, next, done) }, missed, func(r request) []answer {
-		return c.skipRewrite(r, st, "a route has one pattern, for the client's path: join the expressions by hand", next, done)
+	return splitByPattern(r, st.re, func(r request) []answer { return runRewrite(r, st, next, done) }, missed, func(r request) []answer {
+		return skipRewrite(r, st, "a route has one pattern, for the client's path: join the expressions by hand", next, done)
 	})
 }
 
@@ -187,7 +187,7 @@ func (r request) checkHandlerOfIf(second *step) request {
 }
 
 // skipRewrite continues a request without a rewrite that cannot be kept, unless that decides which scripts may run, or leads to further rules.
-func (c *converter) skipRewrite(r request, st *step, reason string, next, done way) []answer {
+func skipRewrite(r request, st *step, reason string, next, done way) []answer {
 	if h := r.scope.location().handler; h != nil && h.Name == "fastcgi_pass" {
 		return []answer{r.deny(st.d, "the rewrite may keep scripts from running, and "+reason)}
 	}
@@ -195,54 +195,54 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 	apply := func(r request) []answer {
 		takesAny = true
 		for _, name := range namesIn(st.d.Arg(1)) {
-			if value := c.valueOf(r, name); value == "" || isUnknown(value) { // a capture, which may be any text
+			if value := r.valueOf(name); value == "" || isUnknown(value) { // a capture, which may be any text
 				r = r.set(name, vRest)
 			}
 		}
-		return c.rewrite(r, st, next, done)
+		return runRewrite(r, st, next, done)
 	}
 	rewritten := apply
 	if st.re == nil {
 		rewritten = func(r request) []answer {
-			return c.split(r, st.wide, apply, func(request) []answer { return nil }, apply)
+			return splitByPattern(r, st.wide, apply, func(request) []answer { return nil }, apply)
 		}
 	}
 	var taken *pattern.Pattern
 	if r.uri != vPath && !r.isTrial {
-		if taken = c.originsOf(r, "", st.paths()); taken == pattern.Nothing {
+		if taken = r.originsOf("", st.paths()); taken == pattern.Nothing {
 			return next(r)
 		}
 	}
-	answers, deniesAll := c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), taken, rewritten, next)
+	answers, deniesAll := leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), taken, rewritten, next)
 	if takesAny && !deniesAll { // the note stands at no route, since all later ones would have it
 		what := "the rewrite is left out"
 		if r.uri != vPath {
 			what += " for a path that has already changed, such as to a directory's index"
 		}
-		c.report(st.d, what+": "+reason)
-		answers = c.hideFiles(r, c.hiddenBy(r.scope, []*step{st}, nil), answers)
+		r.conv.log.Report(st.d, what+": "+reason)
+		answers = hideFiles(r, hiddenBy(r.patterns, r.scope, []*step{st}, nil), answers)
 		if j, isJump := r.scope.jumpOf(st); isJump {
-			answers = c.withPathsToRulesDenied(r, []jump{j}, answers)
+			answers = withPathsToRulesDenied(r, []jump{j}, answers)
 		}
 	}
 	return answers
 }
 
-func (c *converter) rewrite(r request, st *step, next, done way) []answer {
+func runRewrite(r request, st *step, next, done way) []answer {
 	var headers []string
 	if st.redirectStatus() != 0 {
 		headers = r.scope.headerTexts()
 	}
-	return c.byMaps(c.bindMaps(r, st.d.Arg(1)), []string{st.d.Arg(1)}, headers, func(r request) []answer { return c.applyRewrite(r, st, next, done) })
+	return byMaps(r.bindMaps(st.d.Arg(1)), []string{st.d.Arg(1)}, headers, func(r request) []answer { return applyRewrite(r, st, next, done) })
 }
 
-func (c *converter) applyRewrite(r request, st *step, next, done way) []answer {
+func applyRewrite(r request, st *step, next, done way) []answer {
 	written, dropsQuery := strings.CutSuffix(st.d.Arg(1), "?")
-	target := c.expand(r, written)
+	target := r.expand(written)
 	uri, query := cutQuery(target)
 	writtenPath, _, _ := strings.Cut(written, "?")
 	switch {
-	case st.redirectStatus() == 0 && strings.Contains(mark.ReplaceAllString(c.expand(r, writtenPath), ""), "?"):
+	case st.redirectStatus() == 0 && strings.Contains(mark.ReplaceAllString(r.expand(writtenPath), ""), "?"):
 		return []answer{r.unable(st.d, `nginx takes a "?" in a variable for a part of the path: write the query in this line`)}
 	case st.redirectStatus() == 0 && uri == "" && !numbered.MatchString(written): // nginx fails; forwardValid has the case of a capture
 		return []answer{r.respond(500)}
@@ -256,15 +256,15 @@ func (c *converter) applyRewrite(r request, st *step, next, done way) []answer {
 	}
 	r.isFromTarget = hasTargetInPath(target) || r.isFromTarget && !isFixed(uri)
 	if status := st.redirectStatus(); status != 0 {
-		return c.redirect(r, st.d, status, strings.TrimSuffix(uri+"?"+query, "?"))
+		return redirectClient(r, st.d, status, strings.TrimSuffix(uri+"?"+query, "?"))
 	}
 	if isUnknown(uri + query) {
-		return []answer{r.unable(st.d, c.lacks(st.d, uri+query))}
+		return []answer{r.unable(st.d, r.site.lacks(st.d, uri+query))}
 	}
 	if !r.exact {
 		uri = r.whole(uri)
 	}
-	r = c.checkQuery(r, st.d, query).checkEscapes(st.d, target)
+	r = r.checkQuery(st.d, query).checkEscapes(st.d, target)
 	r.uri, r.query, r.cause, r.internal, r.rewritten, r.isDecoded = uri, query, st.d, true, true, true
 	switch st.d.Arg(2) {
 	case "break":
@@ -284,43 +284,43 @@ func (r request) whole(template string) string {
 	return template
 }
 
-func (c *converter) answerReturn(r request, d *directive) []answer {
+func answerReturn(r request, d *directive) []answer {
 	status, err := strconv.Atoi(d.Arg(0))
 	text := d.Arg(1)
 	switch {
 	case err != nil && isURL(d.Arg(0)):
 		status, text = 302, d.Arg(0)
 	case err != nil:
-		c.fail(d, "%q is no status and no URL", d.Arg(0))
+		r.conv.log.Fail(d, "%q is no status and no URL", d.Arg(0))
 		return nil
 	}
 	if slices.Contains([]int{301, 302, 303, 307, 308}, status) {
-		return c.redirect(r, d, status, c.expand(r, text))
+		return redirectClient(r, d, status, r.expand(text))
 	}
 	if status == 444 || (status == 408 || status == 499) && text == "" { // nginx closes the connection
 		a := r.respond(403)
 		if a.MaxBody != "" { // before that, it may send 413 with the location's headers
-			c.addHeaders(r, &a)
+			addHeaders(r, &a)
 		}
 		return []answer{a}
 	}
 	if status >= 400 && text == "" {
-		return c.answerError(r, status)
+		return answerError(r, status)
 	}
 	a := r.respond(status)
-	if text = r.settled(c.expand(r, text)); !isFixed(text) {
-		a.Notes = append(a.Notes, note(d, "the body lacks its variables: "+c.lacks(d, text)))
+	if text = r.settled(r.expand(text)); !isFixed(text) {
+		a.Notes = append(a.Notes, note(d, "the body lacks its variables: "+r.site.lacks(d, text)))
 		text = mark.ReplaceAllString(text, "")
 	}
 	if status != 204 {
 		a.Text = &text
 	}
-	c.addHeaders(r, &a)
+	addHeaders(r, &a)
 	return []answer{r.unlessLostGuard(a)}
 }
 
-// redirect sends the client to a location.
-func (c *converter) redirect(r request, d *directive, status int, location string) []answer {
+// redirectClient sends the client to a location.
+func redirectClient(r request, d *directive, status int, location string) []answer {
 	if strings.HasPrefix(location, "//") && r.scope.last("absolute_redirect").Arg(0) != "off" { // for nginx, it is a path
 		location = vScheme + "://" + r.hostHeader() + location
 	}
@@ -334,7 +334,7 @@ func (c *converter) redirect(r request, d *directive, status int, location strin
 		r, location = r.with(remark(d, "the file has no server_name, so the redirect keeps the request's host")), strings.ReplaceAll(location, name, vHost)
 	}
 	path, query := cutQuery(location)
-	r = c.checkRedirectSlashes(c.checkQuery(r, d, query), d, path)
+	r = checkRedirectSlashes(r.checkQuery(d, query), d, path)
 	a := r.respond(status)
 	a.Location = strings.ReplaceAll(location, vScheme, r.listener.scheme())
 	a.repeatsTarget = r.isFromTarget || hasTargetInPath(location)
@@ -349,6 +349,6 @@ func (c *converter) redirect(r request, d *directive, status int, location strin
 			a.Hint = r.zone + "-redirect"
 		}
 	}
-	c.addHeaders(r, &a)
+	addHeaders(r, &a)
 	return []answer{r.unlessLostGuard(a)}
 }

@@ -13,12 +13,12 @@ import (
 // Applications build their URLs from SCRIPT_NAME. A route can set it for one script. Among many, each gets its own path.
 
 // addScriptName sets SCRIPT_NAME if the one script of a location has another path in URLs than below its root.
-func (c *converter) addScriptName(r request, a *answer, script string) {
+func addScriptName(r request, a *answer, script string) {
 	d := r.scope.param("SCRIPT_NAME")
 	if d == nil {
 		return
 	}
-	name, isLiteral := r.lead(r.settled(c.expand(r, d.Arg(1)))), !strings.Contains(d.Arg(1), "$")
+	name, isLiteral := r.lead(r.settled(r.expand(d.Arg(1)))), !strings.Contains(d.Arg(1), "$")
 	pathBeginsWithScript := strings.HasPrefix(r.lead(r.uri), name) && strings.HasSuffix(name, script)
 	if isLiteral && !pathBeginsWithScript && r.scope.param("DOCUMENT_URI").Arg(1) == "$document_uri" {
 		a.Notes = append(a.Notes, note(d, otherDocumentURI))
@@ -34,13 +34,13 @@ func (c *converter) addScriptName(r request, a *answer, script string) {
 }
 
 // checkScriptNames reports a SCRIPT_NAME that a route cannot give each of many scripts. name is a script's path below base.
-func (c *converter) checkScriptNames(r request, base, name string) []draft.Note {
+func checkScriptNames(r request, base, name string) []draft.Note {
 	d := r.scope.param("SCRIPT_NAME")
 	if d == nil {
 		return nil
 	}
 	lacksPrefix := "SCRIPT_NAME is the script's path below " + base + " instead of the request's path: " + useMountedForm
-	switch value := c.expand(r, d.Arg(1)); {
+	switch value := r.expand(d.Arg(1)); {
 	case r.whole(value) != r.whole(r.uri) && (value != name || !r.beginsWith(name)):
 		return []draft.Note{note(d, "SCRIPT_NAME is each script's own path instead of this value: if only one script needs the value, give it an exact location")}
 	case name == r.uri && movesPrefix(r.whole(name)):
@@ -55,7 +55,7 @@ func (c *converter) checkScriptNames(r request, base, name string) []draft.Note 
 }
 
 // checkSharedScriptName reports that a route with several scripts gives all of them the SCRIPT_NAME of its first one.
-func (c *converter) checkSharedScriptName(a *answer, name string, runsAny bool) []draft.Note {
+func checkSharedScriptName(a *answer, name string, runsAny bool) []draft.Note {
 	n := draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name}
 	isOtherScript := func(index string) bool { return index != "index.php" && scriptPath.Matches("/"+index) }
 	switch {

@@ -19,23 +19,23 @@ func testedNames(d *directive) []string {
 }
 
 // allowsPathInfo reports whether a test finds "/a.php" for "/a.php/b".
-func (c *converter) allowsPathInfo(r request, d *directive) bool {
-	return slices.ContainsFunc(testedNames(d), func(name string) bool { return c.leavesOutPathInfo(r, name) })
+func allowsPathInfo(r request, d *directive) bool {
+	return slices.ContainsFunc(testedNames(d), func(name string) bool { return leavesOutPathInfo(r, name) })
 }
 
 // leavesOutPathInfo reports whether a name ends with the script, even if the path continues after that.
-func (c *converter) leavesOutPathInfo(r request, name string) bool {
+func leavesOutPathInfo(r request, name string) bool {
 	if r.scope.handlerInForce() == nil {
 		return false
 	}
 	if r.scope.endsInScriptName(name) {
 		return r.scope.last("fastcgi_split_path_info") != nil
 	}
-	value := c.expand(r, name)
+	value := r.expand(name)
 	if lastVariable(name) == "" || !capture.MatchString(value) || strings.Contains(value, r.uri) {
 		return false // only a capture at its end can have cut the path short
 	}
-	return c.Covers(endsWithScript, c.textsOf(r, value))
+	return r.patterns.Covers(endsWithScript, r.textsOf(value))
 }
 
 // testsPathInfoToo reports whether a location for scripts looks for the file "/a.php/b.php". Otherwise nginx lets PHP run "/a.php" for that path.
@@ -89,27 +89,27 @@ func (s *scope) acceptsDirectories(d *directive) bool {
 var unescapedDot = regexp.MustCompile(`(\w)\.php`)
 
 // matchesDirectories reports whether a pattern is meant for directories too. Drupal's "^/update.php" is not.
-func (c *converter) matchesDirectories(p *pattern.Pattern) bool {
-	return c.Overlap(c.compiled(unescapedDot.ReplaceAllString(p.Source, `$1\.php`)), ordinaryDirectory)
+func matchesDirectories(patterns *pattern.Comparer, p *pattern.Pattern) bool {
+	return patterns.Overlap(patterns.Compiled(unescapedDot.ReplaceAllString(p.Source, `$1\.php`)), ordinaryDirectory)
 }
 
 // runsIndexForDirectory reports whether fastcgi_index may name the script of a request, and no test changes or rejects its path.
-func (c *converter) runsIndexForDirectory(r request, filename *directive) bool {
+func runsIndexForDirectory(r request, filename *directive) bool {
 	hasIndex := r.scope.runsIndexes() && r.scope.last("fastcgi_index") != nil && r.scope.endsInScriptName(filename.Arg(1))
 	tries := r.scope.own["try_files"]
 	isTested := tries != nil && !r.onlyFiles
 	if known, isKnown := r.knownPath(); isKnown {
 		return hasIndex && ordinaryDirectory.Matches(known) && (!isTested || slices.Contains(tries[0].Args, "$uri/"))
 	}
-	return hasIndex && !isTested && c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...)
+	return hasIndex && !isTested && r.patterns.Overlap(append(r.presentPaths(), ordinaryDirectory)...)
 }
 
 // continuesAfterScript reports whether a location for scripts tests a new path such as "/index.php/a", which names no file.
-func (c *converter) continuesAfterScript(r request, name string) bool {
-	if r.scope.handlerInForce() == nil || r.isIndex || !strings.Contains(r.uri, ".php") || c.leavesOutPathInfo(r, name) {
+func continuesAfterScript(r request, name string) bool {
+	if r.scope.handlerInForce() == nil || r.isIndex || !strings.Contains(r.uri, ".php") || leavesOutPathInfo(r, name) {
 		return false
 	}
-	return strings.Contains(c.expand(r, name), r.uri) && c.Covers(withPathInfo, c.pathsOf(r))
+	return strings.Contains(r.expand(name), r.uri) && r.patterns.Covers(withPathInfo, r.paths())
 }
 
 // testsDirectoryAsFile reports whether a location for scripts looks only for a file at the path of a directory. $uri lacks fastcgi_index.
@@ -119,18 +119,18 @@ func (r request) testsDirectoryAsFile(names []string) bool {
 }
 
 // possibleCandidates returns the candidates of try_files that may name a file, and whether all of them have been dropped.
-func (c *converter) possibleCandidates(r request, names []string) (possible []string, isNoneLeft bool) {
+func possibleCandidates(r request, names []string) (possible []string, isNoneLeft bool) {
 	possible = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return c.continuesAfterScript(r, name) || (name == "$uri" || name == "$document_uri") && r.testsDirectoryAsFile(names)
+		return continuesAfterScript(r, name) || (name == "$uri" || name == "$document_uri") && r.testsDirectoryAsFile(names)
 	})
 	return possible, len(possible) == 0 && len(names) > 0
 }
 
 // withoutLostPathInfo ends the path of a candidate after its script, as "$fastcgi_script_name" does with a new path. The script
 // then gets PATH_INFO only from a variable that set has filled before.
-func (c *converter) withoutLostPathInfo(r, named request, name string) request {
+func withoutLostPathInfo(r, named request, name string) request {
 	info := r.scope.param("PATH_INFO").Arg(1)
-	if r.uri == vPath || !c.leavesOutPathInfo(r, name) || info != "" && info != "$fastcgi_path_info" {
+	if r.uri == vPath || !leavesOutPathInfo(r, name) || info != "" && info != "$fastcgi_path_info" {
 		return named
 	}
 	if script, continues := strings.CutSuffix(scriptEnd.FindString(r.lead(named.uri)), "/"); continues {
@@ -141,12 +141,12 @@ func (c *converter) withoutLostPathInfo(r, named request, name string) request {
 
 // passesOnlyIf reports whether "/a.php/b" or a directory may pass a location's if, and fail its try_files. nginx then
 // has three answers, and a route has two: one if it finds a script, and one if it does not.
-func (c *converter) passesOnlyIf(r request, test *directive) bool {
+func passesOnlyIf(r request, test *directive) bool {
 	tries := r.scope.own["try_files"]
 	if tries == nil {
 		return false
 	}
-	if c.allowsPathInfo(r, test) && !c.allowsPathInfo(r, tries[0]) {
+	if allowsPathInfo(r, test) && !allowsPathInfo(r, tries[0]) {
 		return true
 	}
 	findsDirectories := r.scope.acceptsDirectories(tries[0]) || slices.Contains(tries[0].Args, "$uri/")

@@ -8,37 +8,26 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/api/pemfile"
-	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // server is a block "server".
 type server struct {
 	*scope
-	names         []string                       // as routes write them
-	claims        [][]string                     // the same, in groups: ".a.test" has two
-	byName        map[string]*scope              // the named locations
-	locations     []*scope                       // those with a path, at any depth
-	partial       []*scope                       // those of them that are no zone
-	internals     []*scope                       // those that clients cannot request
-	spread        []*pattern.Pattern             // its expressions that are only lists of zones
-	hasZones      map[*pattern.Pattern]bool      // the same
-	loosened      []*scope                       // its locations whose expressions have no form in RE2
-	hidden        []hidden                       // the paths of the rewrites in those that are left out
-	zones         map[pattern.Head]bool          // all that it has
-	newZones      []*draft.Zone                  // those that addExactZone has added, and that have no answers yet
-	indexZones    int                            // how many directories on this machine have a zone because of their index
-	originDenials int                            // in the zone that is being answered
-	choices       map[string][]choice            // see choicesIn
-	jumpsToRules  map[jumpKey][]*pattern.Pattern // see pathsToRules
-	lenders       map[lender][]string            // see addLender
-	directories   []directory                    // see directoriesOf
-	doubts        doubts
-	patterns      int // how many others it has
+	names         []string                        // as routes write them
+	claims        [][]string                      // the same, in groups: ".a.test" has two
+	byName        map[string]*scope               // the named locations
+	locations     []*scope                        // those with a path, at any depth
+	partial       []*scope                        // those of them that are no zone
+	internals     []*scope                        // those that clients cannot request
+	spread        []*pattern.Pattern              // its expressions that are only lists of zones
+	hasZones      map[*pattern.Pattern]bool       // the same
+	loosened      []*scope                        // its locations whose expressions have no form in RE2
+	hidden        []hidden                        // the paths of the rewrites in those that are left out
+	lines         map[*pattern.Pattern]*directive // of its expressions for paths
+	onlyRejects   map[*pattern.Pattern]bool       // the expressions that can open nothing where their pattern differs
+	patterns      int                             // how many others it has
 	hasScripts    bool
-	downloads     []*downloadDirectory  // see downloadDirectories
-	hasUpstream   bool                  // requests reach one, which could send X-Accel-Redirect
-	readsHost     bool                  // a condition has, so its hosts may get different answers
 	tested        []string              // the variables in its conditions
 	firstSets     map[string]*directive // by their variables
 	literals      map[string][]string   // see findLiterals
@@ -47,14 +36,14 @@ type server struct {
 	trustsFewer bool // than the proxy, so its clients may have other addresses there
 }
 
-func (c *converter) readNames(s *server, l *listener) {
+func (rd *reader) readNames(s *server, l *listener) {
 	s.claims = nil
 	for _, d := range s.own["server_name"] {
 		for _, written := range d.Args {
 			name := strings.ToLower(written)
 			bare := strings.TrimPrefix(strings.TrimPrefix(name, "*"), ".")
 			switch {
-			case name == "_" && !c.isUnderscoreAName:
+			case name == "_" && !rd.isUnderscoreAName:
 			case name == "" && s != l.fallback && s.isGuarded():
 				l.denyName(d, "", "a route cannot be for requests without a host")
 			case isHost(bare) && strings.HasPrefix(name, "."):
@@ -65,13 +54,13 @@ func (c *converter) readNames(s *server, l *listener) {
 			case s.isGuarded():
 				l.denyName(d, written, "a host is a name, which may begin with *.")
 			default:
-				c.report(d, fmt.Sprintf("requests for %s go to the default server: a host is a name, which may begin with *.", name))
+				rd.log.Report(d, fmt.Sprintf("requests for %s go to the default server: a host is a name, which may begin with *.", name))
 			}
 		}
 	}
 	s.names = slices.Concat(s.claims...)
 	for _, name := range s.names {
-		c.named[name] = true
+		rd.site.named[name] = true
 	}
 }
 
@@ -125,29 +114,29 @@ func wider(host string) []string {
 }
 
 // inDir returns the whole path of a file that the configuration names.
-func (c *converter) inDir(name string) string {
+func (all *Site) inDir(name string) string {
 	if path.IsAbs(name) {
 		return name
 	}
-	return path.Join(c.file.Dir, name)
+	return path.Join(all.file.Dir, name)
 }
 
-func (c *converter) addCertificates(l *listener) {
-	p := &c.out.Proxy
+func (rd *reader) addCertificates(l *listener) {
+	p := &rd.site.proxy
 	var unusable [][2]string
 	for _, s := range append([]*server{l.fallback}, l.servers...) {
 		keys := s.all("ssl_certificate_key")
 		for i, d := range s.all("ssl_certificate") {
-			pair := [2]string{c.inDir(d.Arg(0)), ""}
+			pair := [2]string{rd.site.inDir(d.Arg(0)), ""}
 			if i < len(keys) {
-				pair[1] = c.inDir(keys[i].Arg(0))
+				pair[1] = rd.site.inDir(keys[i].Arg(0))
 			}
 			if slices.Contains(p.Certificates, pair) || slices.Contains(unusable, pair) {
 				continue
 			}
 			if err := checkPair(pair); err != nil {
 				unusable = append(unusable, pair)
-				c.report(d, "HTTPS lacks this certificate until you add it to proxy: "+err.Error())
+				rd.log.Report(d, "HTTPS lacks this certificate until you add it to proxy: "+err.Error())
 			} else {
 				p.Certificates = append(p.Certificates, pair)
 			}
@@ -155,7 +144,7 @@ func (c *converter) addCertificates(l *listener) {
 	}
 	if p.Certificates == nil {
 		p.Certificates, p.Disabled = unusable, true
-		c.report(l.d, "there is no HTTPS without a certificate, so its options in proxy are comments: convert as a user who can read the certificate, or name it there by hand")
+		rd.log.Report(l.d, "there is no HTTPS without a certificate, so its options in proxy are comments: convert as a user who can read the certificate, or name it there by hand")
 	}
 }
 

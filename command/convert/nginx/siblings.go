@@ -16,7 +16,7 @@ import (
 
 // dropSiblings drops the candidates that may continue the name of an alias. The zones of its location have the others.
 // If none is left, the answer also loses its service, and finds no file.
-func (c *converter) dropSiblings(a *answer) {
+func dropSiblings(a *answer) {
 	alias, all := a.from.alias(), len(a.files)
 	a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool {
 		if f.path == a.dir { // the alias itself is no file
@@ -24,7 +24,7 @@ func (c *converter) dropSiblings(a *answer) {
 		}
 		n, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(f.path, a.dir), "${"), "}")
 		number, err := strconv.Atoi(n)
-		if err != nil || alias == nil || strings.HasSuffix(a.dir, "/") || c.Covers(slashOrEnd, c.compiled("^/x"+a.Pattern.Group(number)+"$")) {
+		if err != nil || alias == nil || strings.HasSuffix(a.dir, "/") || a.patterns.Covers(slashOrEnd, a.patterns.Compiled("^/x"+a.Pattern.Group(number)+"$")) {
 			return false
 		}
 		if stem := alias.aliasStem(); stem == "" || strings.HasPrefix(a.zone, stem+"/") {

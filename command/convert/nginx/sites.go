@@ -22,7 +22,7 @@ type side struct {
 func (c *converter) addSites(listeners []*listener) {
 	sides := map[string][]*side{}
 	hosts := []string{""}
-	for _, s := range c.servers {
+	for _, s := range c.site.servers {
 		hosts = append(hosts, s.names...)
 	}
 	hosts = unique(hosts)
@@ -32,10 +32,10 @@ func (c *converter) addSites(listeners []*listener) {
 			names := wider(host)
 			name := names[slices.IndexFunc(names, func(name string) bool { return servers[name] != nil })]
 			s, one := servers[name], known[servers[name]]
-			anyScheme := len(listeners) > 1 && c.isAtAll(s, listeners)
+			anyScheme := len(listeners) > 1 && isAtAll(s, listeners)
 			if name == "" && l.lostNames != nil {
 				one = c.sideOf(s, l, host, anyScheme, l.lostNames)
-			} else if one == nil || s.readsHost {
+			} else if one == nil || c.conv.findingsOf(s).readsHost {
 				one = c.sideOf(s, l, host, anyScheme, nil)
 				known[s] = one
 			}
@@ -44,8 +44,8 @@ func (c *converter) addSites(listeners []*listener) {
 			}
 		}
 	}
-	if len(listeners) == 2 && !c.out.Proxy.Disabled && listeners[1].port == "443" && redirectsAll(sides) && !slices.ContainsFunc(listeners[1].servers, (*server).hasManyHeaders) {
-		c.out.Proxy.RedirectHTTPS = true
+	if len(listeners) == 2 && !c.site.proxy.Disabled && listeners[1].port == "443" && redirectsAll(sides) && !slices.ContainsFunc(listeners[1].servers, (*server).hasManyHeaders) {
+		c.result.Proxy.RedirectHTTPS = true
 		for host, both := range sides {
 			c.noteLimitOfRedirect(both[0])
 			sides[host] = both[1:]
@@ -67,12 +67,12 @@ func (c *converter) addSites(listeners []*listener) {
 		}
 		return widest
 	}
-	slices.SortStableFunc(c.out.Sites, func(a, b *draft.Site) int { return cmp.Compare(width(a), width(b)) })
+	slices.SortStableFunc(c.result.Sites, func(a, b *draft.Site) int { return cmp.Compare(width(a), width(b)) })
 	c.reportUnreached()
 	c.reportWiderTrust()
 }
 
-func (c *converter) isAtAll(s *server, listeners []*listener) bool {
+func isAtAll(s *server, listeners []*listener) bool {
 	return !slices.ContainsFunc(listeners, func(l *listener) bool { return !slices.Contains(l.servers, s) })
 }
 
@@ -103,7 +103,7 @@ func (c *converter) addSite(host string, sides map[string][]*side, byKey map[str
 		default:
 			site.Zones = copyZones(own[0].zones, "")
 		}
-		byKey[key], c.out.Sites = site, append(c.out.Sites, site)
+		byKey[key], c.result.Sites = site, append(c.result.Sites, site)
 	}
 	if host != "" {
 		site.Hosts = append(site.Hosts, host)
@@ -125,43 +125,44 @@ func siteName(host string, s *server) string {
 // followZones returns the zones of a server, with the request that stands for each, and with its answers.
 func (c *converter) followZones(r request) (zones []*draft.Zone, requests []request, answers [][]answer) {
 	s := r.server
-	for zones = c.zonesOf(s); len(answers) < len(zones) && c.err == nil; {
+	for zones = c.zonesOf(s); len(answers) < len(zones) && r.conv.log.Err == nil; {
 		z := zones[len(answers)]
-		r.zone, r.exact, s.originDenials = z.Path, z.Exact, 0
-		requests, answers = append(requests, r), append(answers, c.serve(r))
-		zones, s.newZones = append(zones, s.newZones...), nil
+		r.zone, r.exact, r.found.originDenials = z.Path, z.Exact, 0
+		requests, answers = append(requests, r), append(answers, serveRequest(r))
+		zones, r.found.newZones = append(zones, r.found.newZones...), nil
 	}
 	return zones, requests, answers
 }
 
 func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, denied []lostName) *side {
-	r := request{server: s, listener: l, anyScheme: anyScheme, uri: vPath, query: vQuery, scope: s.scope}
+	r := c.conv.newRequest(s, l)
+	r.anyScheme = anyScheme
 	if !strings.HasPrefix(host, "*") {
 		r.host = host
 	}
 	zones, requests, answers := c.followZones(r)
 	out := &side{scheme: l.scheme(), server: s, zones: zones}
-	if c.err != nil {
+	if c.conv.log.Err != nil {
 		return out
 	}
-	c.denyIdleScripts(zones, answers)
+	denyIdleScripts(c.conv.patterns, zones, answers)
 	for i, r := range requests {
-		answers[i] = slices.Concat(r.denyNames(denied), r.denyDoubleSlashes(), c.separateScripts(answers[i]))
+		answers[i] = slices.Concat(r.denyNames(denied), r.denyDoubleSlashes(), separateScripts(c.conv.patterns, answers[i]))
 		for j := range answers[i] {
-			c.addRejectionPages(r, &answers[i][j])
+			addRejectionPages(r, &answers[i][j])
 		}
 		if len(answers[i]) > maxRules {
-			c.fail(s.d, "requests below %s would need more than %d routes", r.zone, maxRules)
+			c.conv.log.Fail(s.d, "requests below %s would need more than %d routes", r.zone, maxRules)
 			return out
 		}
 	}
 	for i, z := range out.zones {
 		for _, a := range answers[i] {
-			z.Rules = append(z.Rules, c.render(a))
-			s.hasUpstream = s.hasUpstream || a.Service != "" || a.Login.URL != ""
+			z.Rules = append(z.Rules, c.renderer.render(a))
+			r.found.hasUpstream = r.found.hasUpstream || a.Service != "" || a.Login.URL != ""
 		}
 	}
-	keys, doubtful := make([]string, len(answers)), c.ruleForDoubts(s, answers)
+	keys, doubtful := make([]string, len(answers)), c.renderer.ruleForDoubts(s, answers)
 	for i, z := range out.zones {
 		if doubtful != nil && (!z.Exact || doubtful.Pattern.Matches(z.Path)) {
 			z.Rules = slices.Insert(z.Rules, 0, new(*doubtful))
@@ -236,19 +237,20 @@ func combine(plain, secure []*draft.Zone) (zones []*draft.Zone) {
 
 // reportUnreached reports the locations that only an application's X-Accel-Redirect can lead to. Of a directory, it reports only the headers.
 func (c *converter) reportUnreached() {
-	for _, s := range c.servers {
-		c.reportRivals(s)
+	for _, s := range c.site.servers {
+		c.conv.reportRivals(s)
+		found := c.conv.findingsOf(s)
 		for _, l := range s.internals {
 			switch {
-			case !s.hasUpstream, strings.HasPrefix(l.path, "@"), l.exact, l.refusesAll():
+			case !found.hasUpstream, strings.HasPrefix(l.path, "@"), l.exact, l.refusesAll():
 			case l.downloadPrefix() != "":
 				for _, d := range slices.Concat(l.own["add_header"], l.own["expires"]) {
 					n := note(d, "a file that X-Accel-Redirect names does not get this header: let the application send it")
-					n.Minor = l.entered // the location is then likely to be only for a rewrite
-					c.out.Notes = append(c.out.Notes, n)
+					n.Minor = found.entered[l] // the location is then likely to be only for a rewrite
+					c.conv.log.Add(n)
 				}
-			case !l.entered:
-				c.report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, because the location is not just a directory of files: if the application sends that header, add the directory to accel_redirect in each route of the application")
+			case !found.entered[l]:
+				c.conv.log.Report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, because the location is not just a directory of files: if the application sends that header, add the directory to accel_redirect in each route of the application")
 			}
 		}
 	}

@@ -32,25 +32,25 @@ const (
 var markAfterSlash = regexp.MustCompile(`/\$\{(path|\d+)\}`)
 
 // hasSlashTwiceAtVariable reports whether a path has a slash before a variable that may begin with one.
-func (c *converter) hasSlashTwiceAtVariable(r request, path string) bool {
+func hasSlashTwiceAtVariable(r request, path string) bool {
 	beginsWithSlash := func(found []string) bool {
 		if found[1] == "path" {
 			return true
 		}
 		n, _ := strconv.Atoi(found[1]) // it has only digits
-		return !r.pattern.FollowsSlash(n) && c.Overlap(c.compiled("^"+r.pattern.Group(n)+"$"), c.prefix("/"))
+		return !r.pattern.FollowsSlash(n) && r.patterns.Overlap(r.patterns.Compiled("^"+r.pattern.Group(n)+"$"), r.patterns.Prefix("/"))
 	}
 	return slices.ContainsFunc(markAfterSlash.FindAllStringSubmatch(path, -1), beginsWithSlash)
 }
 
 // mayHaveTwoSlashes reports whether a request's new path may have two in a row, for any reason.
-func (c *converter) mayHaveTwoSlashes(r request) bool {
-	return strings.Contains(r.uri, "//") || c.hasSlashTwiceAtVariable(r, r.uri) || c.hasSlashTwiceAfterVariable(r)
+func (r request) mayHaveTwoSlashes() bool {
+	return strings.Contains(r.uri, "//") || hasSlashTwiceAtVariable(r, r.uri) || hasSlashTwiceAfterVariable(r)
 }
 
 // checkSlashes reports a path for a client or an application in which nginx may have two slashes in a row.
-func (c *converter) checkSlashes(r request, d *directive, path string) request {
-	if !c.hasSlashTwiceAtVariable(r, path) {
+func checkSlashes(r request, d *directive, path string) request {
+	if !hasSlashTwiceAtVariable(r, path) {
 		return r
 	}
 	if d.Name == "proxy_pass" && !strings.Contains(d.Arg(0), "$") { // it replaces the location's prefix
@@ -61,11 +61,11 @@ func (c *converter) checkSlashes(r request, d *directive, path string) request {
 
 // checkForwardedSlashes is checkSlashes for the path that an application gets. There, a route also merges two slashes
 // that are written out, or that a variable before a slash leads to.
-func (c *converter) checkForwardedSlashes(r request) request {
-	if strings.Contains(r.uri, "//") || c.hasSlashTwiceAfterVariable(r) {
+func checkForwardedSlashes(r request) request {
+	if strings.Contains(r.uri, "//") || hasSlashTwiceAfterVariable(r) {
 		return r.with(note(r.cause, twoSlashes+removeSlash))
 	}
-	return c.checkSlashes(r, r.cause, r.uri)
+	return checkSlashes(r, r.cause, r.uri)
 }
 
 var (
@@ -74,25 +74,25 @@ var (
 )
 
 // checkRedirectSlashes is checkSlashes for the location of a redirect, without its query.
-func (c *converter) checkRedirectSlashes(r request, d *directive, location string) request {
+func checkRedirectSlashes(r request, d *directive, location string) request {
 	target := r
 	target.uri = schemeAndHost.ReplaceAllString(location, "$1")
-	if c.mayLackFirstSlash(target) {
+	if mayLackFirstSlash(target) {
 		return r.with(note(d, "where the capture has no first slash, Rondel adds one, and nginx does not: "+writeFirstSlash))
 	}
-	addsMissingSlash := d.Name == "location" || target.uri == vPath+"/" && c.lacksSlash(r, vPath)
-	if !addsMissingSlash && markBeforeSlash.MatchString(target.uri) && c.hasSlashTwiceAfterVariable(target) {
+	addsMissingSlash := d.Name == "location" || target.uri == vPath+"/" && r.lacksSlash(vPath)
+	if !addsMissingSlash && markBeforeSlash.MatchString(target.uri) && hasSlashTwiceAfterVariable(target) {
 		return r.with(note(d, twoSlashes+removeSlash))
 	}
-	return c.checkSlashes(r, d, location)
+	return checkSlashes(r, d, location)
 }
 
 // hasSlashTwiceAfterVariable reports whether a slash in a request's new path may follow another, because the variable
 // before it is empty or ends in one.
-func (c *converter) hasSlashTwiceAfterVariable(r request) bool {
+func hasSlashTwiceAfterVariable(r request) bool {
 	if _, isKnown := r.knownPath(); isKnown || r.isIndex || !strings.Contains(r.uri, "}/") {
 		return false
 	}
-	twice := c.compiled("//")
-	return !c.Covers(twice, c.prefix(r.zone), r.pattern, c.originsOf(r, "", twice))
+	twice := r.patterns.Compiled("//")
+	return !r.patterns.Covers(twice, r.zonePaths(), r.pattern, r.originsOf("", twice))
 }

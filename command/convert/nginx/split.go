@@ -10,29 +10,29 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// split follows the requests whose present path matches a pattern, and then the others. If no route can tell them
+// splitByPattern follows the requests whose present path matches a pattern, and then the others. If no route can tell them
 // apart, all go the way unsure.
-func (c *converter) split(r request, p *pattern.Pattern, yes, no, unsure way) []answer {
-	if c.isSpent(r.scope.d) {
+func splitByPattern(r request, p *pattern.Pattern, yes, no, unsure way) []answer {
+	if r.conv.isSpent(r.scope.d) {
 		return nil
 	}
-	r.server.doubts.add(r.scope.d, p)
-	if _, isKnown := r.knownPath(); len(p.Doubts) > 0 && !isKnown && !strings.HasPrefix(r.uri, vPath) && c.Overlap(c.pathsOf(r), c.prefix(p.Lead)) {
-		r.server.doubts.addMoved(p, r.zone)
+	r.found.doubts.add(r.scope.d, p)
+	if _, isKnown := r.knownPath(); len(p.Doubts) > 0 && !isKnown && !strings.HasPrefix(r.uri, vPath) && r.patterns.Overlap(r.paths(), r.patterns.Prefix(p.Lead)) {
+		r.found.doubts.addMoved(p, r.zone)
 	}
 	if p.Unless != nil && r.uri == vPath && !r.exact && r.pattern == nil && !r.isTrial {
-		if answers := c.splitDotFiles(r, p, yes, no); answers != nil {
+		if answers := splitDotFiles(r, p, yes, no); answers != nil {
 			return answers
 		}
 	}
 	if p.Except != nil {
-		plain := c.compiled(p.Source)
-		others := func(r request) []answer { return c.splitPlain(r, plain, false, yes, no, unsure) }
-		return c.split(r, p.Except, no, others, func(r request) []answer {
-			if r.isOwnIndex() && r.first != nil && r.first.re == p && c.matchesWithoutEnding(p.Except, c.pathsOf(r), r.indexName) { // the directory was no exception either
+		plain := r.patterns.Compiled(p.Source)
+		others := func(r request) []answer { return splitPlain(r, plain, false, yes, no, unsure) }
+		return splitByPattern(r, p.Except, no, others, func(r request) []answer {
+			if r.isOwnIndex() && r.first != nil && r.first.re == p && matchesWithoutEnding(r.patterns, p.Except, r.paths(), r.indexName) { // the directory was no exception either
 				return others(r)
 			}
-			some := c.Some(c.prefix(r.zone), r.pattern, p.Except)
+			some := r.patterns.Some(r.zonePaths(), r.pattern, p.Except)
 			if some == nil || r.uri != vPath {
 				return unsure(r)
 			}
@@ -40,23 +40,23 @@ func (c *converter) split(r request, p *pattern.Pattern, yes, no, unsure way) []
 			return append(no(r.narrowed(some)), others(r)...)
 		})
 	}
-	return c.splitPlain(r, p, r.server.hasZones[p], yes, no, unsure)
+	return splitPlain(r, p, r.server.hasZones[p], yes, no, unsure)
 }
 
 // splitDotFiles writes a ban on dot files with an exception as ordered routes, which are easier to read than one
 // pattern. It returns nil if the exception would need many routes, or cannot have them.
-func (c *converter) splitDotFiles(r request, p *pattern.Pattern, yes, no way) []answer {
+func splitDotFiles(r request, p *pattern.Pattern, yes, no way) []answer {
 	const few, fewServers = 3, 20 // each prefix needs its own exception, and a configuration has a limit of patterns
 	prefixes := slices.DeleteFunc(slices.Clone(r.server.locations), func(l *scope) bool { return l.exact })
-	if len(prefixes) > few || len(c.servers) > fewServers || c.Covers(c.compiled("/[.]"), c.prefix(r.zone)) {
+	if len(prefixes) > few || len(r.site.servers) > fewServers || r.patterns.Covers(r.patterns.Compiled("/[.]"), r.zonePaths()) {
 		return nil
 	}
-	if c.failsToJoin(r.narrowed(p.Unless), no) {
+	if failsToJoin(r.narrowed(p.Unless), no) {
 		return nil
 	}
 	matched := r.captured(p, lostCapture) // the patterns of the routes have no groups
 	twoNames, oneName := matched, matched
-	twoNames.pattern, oneName.pattern = c.compiled("/[.].*/[.]"), c.compiled("/[.]")
+	twoNames.pattern, oneName.pattern = r.patterns.Compiled("/[.].*/[.]"), r.patterns.Compiled("/[.]")
 	exempt := no(r.narrowed(p.Unless))
 	isCostly := func(a answer) bool { return len(a.When.Raw) > 0 || slices.ContainsFunc(a.Notes, isAboutPatterns) }
 	if len(exempt) == 0 || len(exempt) > few || slices.ContainsFunc(exempt, isCostly) {
@@ -77,60 +77,60 @@ func lostCapture(n int) string { return unknown(strconv.Itoa(n)) }
 func isAboutPatterns(n draft.Note) bool { return strings.Contains(n.Text, "pattern") }
 
 // failsToJoin reports whether a way has a pattern that cannot be joined with the request's.
-func (c *converter) failsToJoin(r request, w way) bool {
-	before := c.failedJoins
+func failsToJoin(r request, w way) bool {
+	before := r.conv.failedJoins
 	r.isTrial = true
 	w(r)
-	return c.failedJoins > before
+	return r.conv.failedJoins > before
 }
 
-func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes, no, unsure way) []answer {
+func splitPlain(r request, p *pattern.Pattern, hasZones bool, yes, no, unsure way) []answer {
 	if path, known := r.knownPath(); known {
 		return splitText(r, p, path, yes, no)
 	}
-	if c.isKnownToMiss(r, p) {
+	if isKnownToMiss(r, p) {
 		return no(r)
 	}
 	if r.uri != vPath {
-		r.server.doubts.addUnseen(p)
+		r.found.doubts.addUnseen(p)
 		lead, tail := r.cutLead()
-		switch paths := c.pathsOf(r); {
-		case !c.Overlap(paths, p):
+		switch paths := r.paths(); {
+		case !r.patterns.Overlap(paths, p):
 			return no(r)
 		case beginsAll(p, lead):
 			return yes(capturedTail(r, p, lead, tail))
-		case c.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && c.coversLonger(r, p):
+		case r.patterns.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && coversLonger(r, p):
 			return yes(r.captured(p, lostCapture))
-		case !c.matchesAtEitherPrefix(r, p):
+		case !matchesAtEitherPrefix(r, p):
 			return unsure(r)
 		}
 		matches := yes
 		yes, hasZones = func(r request) []answer { return matches(r.captured(p, lostCapture)) }, false // a capture may have the prefix
 	}
-	zone := c.prefix(r.zone)
+	zone := r.zonePaths()
 	switch {
 	case beginsAll(p, r.zone):
-		r.server.doubts.addUnseen(p)
+		r.found.doubts.addUnseen(p)
 		return yes(capturedTail(r, p, r.zone, vRest))
-	case hasZones && !slices.ContainsFunc(p.Heads, func(h pattern.Head) bool { return h.Open && strings.HasPrefix(r.zone, h.Text) }), !c.Overlap(zone, r.pattern, p):
+	case hasZones && !slices.ContainsFunc(p.Heads, func(h pattern.Head) bool { return h.Open && strings.HasPrefix(r.zone, h.Text) }), !r.patterns.Overlap(zone, r.pattern, p):
 		return no(r)
 	}
-	always := c.Covers(p, zone, r.pattern)
+	always := r.patterns.Covers(p, zone, r.pattern)
 	if always {
-		r.server.doubts.addUnseen(p)
+		r.found.doubts.addUnseen(p)
 	}
 	if always && p.NumSubexp() == 0 {
 		return yes(r)
 	}
-	both, matched := c.Both(zone, r.pattern, p), r
+	both, matched := r.patterns.Both(zone, r.pattern, p), r
 	own := func(n int) string { return "${" + strconv.Itoa(n) + "}" }
 	switch some := p.WithOptionalGroup(); {
-	case both == nil && always && some != nil && c.Covers(r.pattern, zone, some):
+	case both == nil && always && some != nil && r.patterns.Covers(r.pattern, zone, some):
 		return append(yes(r.narrowed(some).captured(some, own)), yes(r.captured(p, lostCapture))...)
 	case both == nil && always:
 		return yes(r.captured(p, lostCapture))
 	case both == nil:
-		c.failedJoins++
+		r.conv.failedJoins++
 		return unsure(r)
 	case both == p || p.NumSubexp() > 0:
 		matched = r.narrowed(both).captured(p, own)
@@ -144,27 +144,27 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 }
 
 // matchesAtEitherPrefix reports whether only the prefix of a request's path has changed, and a pattern does not depend on that.
-func (c *converter) matchesAtEitherPrefix(r request, p *pattern.Pattern) bool {
+func matchesAtEitherPrefix(r request, p *pattern.Pattern) bool {
 	lead, keepsRest := strings.CutSuffix(strings.Replace(r.uri, vPath, r.zone+vRest, 1), vRest)
 	hasNewPrefix := keepsRest && isFixed(lead) && strings.HasSuffix(lead, "/")
-	return hasNewPrefix && !r.isIndex && !r.isTrial && c.testsOnlyRest(p, lead) && c.testsOnlyRest(p, r.zone)
+	return hasNewPrefix && !r.isIndex && !r.isTrial && testsOnlyRest(r.patterns, p, lead) && testsOnlyRest(r.patterns, p, r.zone)
 }
 
 // isKnownToMiss reports whether a pattern has not matched the client's path, and so does not match the present one.
-func (c *converter) isKnownToMiss(r request, p *pattern.Pattern) bool {
+func isKnownToMiss(r request, p *pattern.Pattern) bool {
 	if !slices.Contains(r.missed, p.Source) {
 		return false
 	}
-	return r.uri == vPath || r.isOwnIndex() && c.matchesWithoutEnding(p, c.pathsOf(r), r.indexName)
+	return r.uri == vPath || r.isOwnIndex() && matchesWithoutEnding(r.patterns, p, r.paths(), r.indexName)
 }
 
 // coversLonger reports whether a pattern matches the paths of all these requests, whatever is appended to them.
-func (c *converter) coversLonger(r request, p *pattern.Pattern) bool {
-	open, paths := c.compiled(withoutEnd(p)), []*pattern.Pattern{c.prefix(r.zone), r.pattern}
-	if r.isIndex && strings.HasPrefix(r.uri, vPath+"/") && !c.lacksSlash(r, vPath) {
+func coversLonger(r request, p *pattern.Pattern) bool {
+	open, paths := r.patterns.Compiled(withoutEnd(p)), []*pattern.Pattern{r.zonePaths(), r.pattern}
+	if r.isIndex && strings.HasPrefix(r.uri, vPath+"/") && !r.lacksSlash(vPath) {
 		paths = append(paths, directoryPath)
 	}
-	return open != nil && c.Covers(open, paths...)
+	return open != nil && r.patterns.Covers(open, paths...)
 }
 
 // withoutEnd returns an expression for those matches of a pattern that do not depend on where the path ends.

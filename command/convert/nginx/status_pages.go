@@ -12,32 +12,32 @@ import (
 // A route has one error_page. With "{status}" in it, it stands for all files of a directory that are named like 404.html.
 
 // addRejectionPages gives a route the pages for the requests that its limit and its guards reject.
-func (c *converter) addRejectionPages(r request, a *answer) {
+func addRejectionPages(r request, a *answer) {
 	r.scope = a.first
 	if d := r.scope.errorPage(413); d != nil && a.MaxBody != "" {
 		if target, newStatus := pageOf(d); isURL(target) || newStatus != "" && newStatus != "=413" {
 			a.Notes = append(slices.Clip(a.Notes), note(d, keepsStatus))
 		}
-		a.Notes = slices.Concat(a.Notes, checkPage(r, d, 413, c.pageAnswers(r, d)))
-		c.addNamedPage(r, a, 413)
+		a.Notes = slices.Concat(a.Notes, checkPage(r, d, 413, pageAnswers(r, d)))
+		addNamedPage(r, a, 413)
 	}
 	a.checkPageForChunkedBody()
 	r.scope = a.from
 	if len(a.Allow)+len(a.Deny) > 0 {
-		c.addNamedPage(r, a, 403)
+		addNamedPage(r, a, 403)
 	}
 	if a.Login != (draft.Login{}) {
-		c.addNamedPage(r, a, 401)
+		addNamedPage(r, a, 401)
 	}
 }
 
 // addNamedPage adds an error_page whose file is named by the status. One with rules is left out, since the proxy would not apply them.
-func (c *converter) addNamedPage(r request, a *answer, status int) {
+func addNamedPage(r request, a *answer, status int) {
 	d := r.scope.errorPage(status)
 	if d == nil {
 		return
 	}
-	pages := c.pageAnswers(r, d)
+	pages := pageAnswers(r, d)
 	dir, name := path.Split(fileOfPage(r, pages))
 	ending, isNamed := strings.CutPrefix(name, strconv.Itoa(status)+".")
 	hasRules := func(page answer) bool { return page.Login != draft.Login{} || len(page.Allow)+len(page.Deny) > 0 }

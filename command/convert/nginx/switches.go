@@ -14,13 +14,13 @@ import (
 var switchTests = map[string]draft.List{"-f": {"regular"}, "-d": {"directory"}, "-e": {"regular", "directory"}}
 
 // switchOf returns the key and the list in when.raw for an if that tests a switch. The key is "" for other conditions.
-func (c *converter) switchOf(r request, d *directive) (part string, states draft.List) {
+func switchOf(r request, d *directive) (part string, states draft.List) {
 	operator, isNegated := strings.CutPrefix(d.Arg(0), "!")
 	states = switchTests[operator]
 	if states == nil || namesPath.MatchString(d.Arg(1)) || r.scope.isOn("disable_symlinks") { // a route's test follows links
 		return "", nil
 	}
-	file := c.expand(r, d.Arg(1))
+	file := r.expand(d.Arg(1))
 	if !isFixed(file) || !path.IsAbs(file) || strings.ContainsFunc(file, unicode.IsControl) {
 		return "", nil
 	}
@@ -31,13 +31,13 @@ func (c *converter) switchOf(r request, d *directive) (part string, states draft
 }
 
 // splitSwitch follows the requests that arrive while a switch has one of some states, and then the others.
-func (c *converter) splitSwitch(r request, st *step, part string, states draft.List, then, otherwise, unsure way) []answer {
+func splitSwitch(r request, st *step, part string, states draft.List, then, otherwise, unsure way) []answer {
 	const advice = "each agent looks for this file on its own machine: when you create or remove it, do so on every machine, and keep it out of /tmp, which the systemd unit hides"
-	c.out.Notes = append(c.out.Notes, remark(st.d, advice))
-	if c.setsFlags(r, st) {
-		return otherwise(c.withSettings(r, st, part, states))
+	r.conv.log.Remark(st.d, advice)
+	if setsFlags(r, st) {
+		return otherwise(withSettings(r, st, part, states))
 	}
-	return c.splitRaw(r, []branch{{part, states, then}}, otherwise, unsure)
+	return splitRaw(r, []branch{{part, states, then}}, otherwise, unsure)
 }
 
 // isDuringMaintenance reports whether an answer is a 503 that depends on a switch.

@@ -12,30 +12,30 @@ const longestTimeout = 720 * time.Hour
 var timeoutOptions = map[string]string{"keepalive_timeout": "idle", "client_header_timeout": "header", "client_body_timeout": "body", "send_timeout": "body"}
 
 // readTimeout keeps a timeout for clients until addTimeouts compares it with the others.
-func (c *converter) readTimeout(d *directive) {
+func (rd *reader) readTimeout(d *directive) {
 	if timeOf(d) > 0 {
-		c.timeouts = append(c.timeouts, d)
+		rd.timeouts = append(rd.timeouts, d)
 	} else {
-		c.out.Notes = append(c.out.Notes, remark(d, "timeouts."+timeoutOptions[d.Name]+" keeps its default, since it must be a time above 0"))
+		rd.log.Remark(d, "timeouts."+timeoutOptions[d.Name]+" keeps its default, since it must be a time above 0")
 	}
 }
 
 // addTimeouts gives each option the longest time that a server has for it, since it holds for all routes.
-func (c *converter) addTimeouts() {
+func (rd *reader) addTimeouts() {
 	longest := map[string]time.Duration{}
-	for _, d := range c.timeouts {
+	for _, d := range rd.timeouts {
 		longest[timeoutOptions[d.Name]] = max(longest[timeoutOptions[d.Name]], timeOf(d))
 	}
 	for name, option := range timeoutOptions {
-		if slices.ContainsFunc(c.servers, func(s *server) bool { return s.last(name) == nil }) {
+		if slices.ContainsFunc(rd.site.servers, func(s *server) bool { return s.last(name) == nil }) {
 			longest[option] = max(longest[option], defaultTimeout(name))
 		}
 	}
-	c.out.Proxy.Timeouts = map[string]string{}
-	for _, d := range c.timeouts {
+	rd.site.proxy.Timeouts = map[string]string{}
+	for _, d := range rd.timeouts {
 		option := timeoutOptions[d.Name]
-		if c.out.Proxy.Timeouts[option] = formatDuration(longest[option]); timeOf(d) != longest[option] {
-			c.out.Notes = append(c.out.Notes, remark(d, "timeouts."+option+" holds for all routes, so it has the longest time that nginx has for any of them"))
+		if rd.site.proxy.Timeouts[option] = formatDuration(longest[option]); timeOf(d) != longest[option] {
+			rd.log.Remark(d, "timeouts."+option+" holds for all routes, so it has the longest time that nginx has for any of them")
 		}
 	}
 }
@@ -53,10 +53,10 @@ func defaultTimeout(name string) time.Duration {
 }
 
 // noteTuning names what becomes of a timeout or a limit that is not translated, also of those within the block events.
-func (c *converter) noteTuning(d *directive) {
+func (l *Log) noteTuning(d *directive) {
 	for _, line := range append([]*directive{d}, d.Block...) {
 		if r := rowOfLine(line); r.effect == harmless && r.differs != "" {
-			c.out.Notes = append(c.out.Notes, remark(line, r.differs))
+			l.Remark(line, r.differs)
 		}
 	}
 }

@@ -18,13 +18,13 @@ var knownExtensions = strings.Fields(`3gp 3gpp 7z ai asf asx atom avi avif bin b
 var extensionsInPattern = regexp.MustCompile(`\.(\w+|\((?:\?:)?[\w|]+\))`)
 
 // readTypes keeps a location's own table of types if that gives all its files the same one, and reports it otherwise.
-func (c *converter) readTypes(l *scope) {
+func (rd *reader) readTypes(l *scope) {
 	for _, d := range l.own["types"] {
 		if isStockTable(d) || len(d.Block) == 0 && l.own["default_type"] != nil {
 			continue
 		}
-		if l.mediaType = c.onlyType(l, d); l.mediaType == "" {
-			l.addNote(c, note(d, rowOf(d.Name).differs))
+		if l.mediaType = onlyType(rd.patterns, l, d); l.mediaType == "" {
+			rd.addNote(l, note(d, rowOf(d.Name).differs))
 		}
 	}
 }
@@ -32,7 +32,7 @@ func (c *converter) readTypes(l *scope) {
 func isStockTable(types *directive) bool { return len(types.Block) > 20 }
 
 // onlyType returns the type of a table's one line if each request of a location names a file with one of its extensions, or else "".
-func (c *converter) onlyType(l *scope, types *directive) string {
+func onlyType(patterns *pattern.Comparer, l *scope, types *directive) string {
 	tries := l.own["try_files"]
 	hasOtherFiles := len(l.script.steps)+len(l.regexes) > 0 || l.alias() != nil || tries != nil && !slices.Equal(tries[0].Args, []string{"$uri", "=404"})
 	if hasOtherFiles || len(l.own["types"]) != 1 || len(types.Block) != 1 || !isHeader("Content-Type", types.Block[0].Name) {
@@ -45,7 +45,7 @@ func (c *converter) onlyType(l *scope, types *directive) string {
 		}
 		extensions = append(extensions, pattern.Quote(extension))
 	}
-	if named := c.compiled("(?i)[.](?:" + strings.Join(extensions, "|") + ")$"); named == nil || !c.Covers(named, c.patternOf(l)) {
+	if named := patterns.Compiled("(?i)[.](?:" + strings.Join(extensions, "|") + ")$"); named == nil || !patterns.Covers(named, patternOf(patterns, l)) {
 		return ""
 	}
 	return types.Block[0].Name
@@ -53,7 +53,7 @@ func (c *converter) onlyType(l *scope, types *directive) string {
 
 // byMediaType follows the requests whose files get their type from their location, and then the others. default_type holds for
 // the files without an extension, and for those with one that the location names and nginx does not know.
-func (c *converter) byMediaType(r request, respond way) []answer {
+func byMediaType(r request, respond way) []answer {
 	l := r.scope.location()
 	isType := func(d *directive) bool { return strings.EqualFold(d.Arg(0), "Content-Type") }
 	if slices.ContainsFunc(l.all("add_header"), isType) {
@@ -97,5 +97,5 @@ func (c *converter) byMediaType(r request, respond way) []answer {
 	}
 	r = r.with(remark(d, "a file with another extension gets its type from Rondel's own table, or application/octet-stream"))
 	const withoutDot = `(/|%2[Ff])\.?([^./?%]|%[^2]|%2[^EeFf])+`
-	return c.splitRaw(r, []branch{{draft.Target, draft.List{`~^[^?]*(` + withoutDot + "|" + extensions + `)(\?|$)`}, typed}}, respond, lost)
+	return splitRaw(r, []branch{{draft.Target, draft.List{`~^[^?]*(` + withoutDot + "|" + extensions + `)(\?|$)`}, typed}}, respond, lost)
 }

@@ -14,9 +14,9 @@ import (
 func isInEveryDirectory(script string) bool { return strings.HasPrefix(script, "/**/") }
 
 // getsNoScripts reports whether one of the answers before a runs or rejects all of its paths that name a script, whenever a's condition holds.
-func (c *converter) getsNoScripts(a answer, named *pattern.Pattern, earlier []answer) bool {
+func getsNoScripts(a answer, named *pattern.Pattern, earlier []answer) bool {
 	return slices.ContainsFunc(earlier, func(o answer) bool {
-		return (o.Status >= 400 || o.runsNamedScript()) && o.When.Covers(a.When) && c.Covers(o.Pattern, c.prefix(a.zone), a.Pattern, named)
+		return (o.Status >= 400 || o.runsNamedScript()) && o.When.Covers(a.When) && a.patterns.Covers(o.Pattern, a.zonePaths(), a.Pattern, named)
 	})
 }
 
@@ -39,14 +39,14 @@ func (a answer) mayRunFile(f candidate) bool {
 }
 
 // keepUploadsFromRunning denies an answer whose route could run a file that nginx only sends. earlier has the answers before a.
-func (c *converter) keepUploadsFromRunning(a answer, earlier []answer) answer {
+func keepUploadsFromRunning(a answer, earlier []answer) answer {
 	extension := anyExtensionOf(wildcardsIn(a.Scripts))
-	named := c.compiled(extension + "(?:$|/)")
+	named := a.patterns.Compiled(extension + "(?:$|/)")
 	hasOtherFiles := slices.ContainsFunc(a.files, func(f candidate) bool { return a.mayRunFile(f) && f.path != a.dir+vPath })
 	switch {
-	case a.exact && !named.Matches(a.zone), !c.Overlap(c.prefix(a.zone), a.Pattern, named): // no path names a script
+	case a.exact && !named.Matches(a.zone), !a.patterns.Overlap(a.zonePaths(), a.Pattern, named): // no path names a script
 		return a
-	case !hasOtherFiles && c.getsNoScripts(a, c.compiled(extension+"$"), earlier): // clients can run these scripts anyway, or a rule rejects them
+	case !hasOtherFiles && getsNoScripts(a, a.patterns.Compiled(extension+"$"), earlier): // clients can run these scripts anyway, or a rule rejects them
 		return a
 	}
 	return a.denied(a.from.location().d, "the fallback may be any script, so the route would also run uploaded ones: let the fallback name one script, such as /index.php")

@@ -23,7 +23,7 @@ type destination struct {
 }
 
 // addService lets an answer go to an upstream or an address. It reports whether that is possible.
-func (c *converter) addService(a *answer, pass *directive, to destination) bool {
+func (c *conversion) addService(a *answer, pass *directive, to destination) bool {
 	s, known := c.services[to]
 	if !known {
 		s = c.newService(pass, to)
@@ -33,11 +33,11 @@ func (c *converter) addService(a *answer, pass *directive, to destination) bool 
 	return s.name != ""
 }
 
-func (c *converter) newService(pass *directive, to destination) (s service) {
+func (c *conversion) newService(pass *directive, to destination) (s service) {
 	address, protocol := to.address, to.protocol
 	out, hint := draft.Service{At: place(pass), Protocol: protocol, TLS: to.tls}, address
-	if up := c.upstreams[strings.ToLower(address)]; up != nil {
-		s, out.Instances = c.readUpstream(up)
+	if up := c.site.upstreams[strings.ToLower(address)]; up != nil {
+		s, out.Instances = c.log.readUpstream(up)
 	} else if in, ok := parseInstance(address, map[string]int{"": 80, "https": 443}[protocol]); ok {
 		out.Instances = []draft.Instance{in}
 		hint, _, _ = strings.Cut(strings.TrimPrefix(in.Address, "www."), ".")
@@ -50,7 +50,7 @@ func (c *converter) newService(pass *directive, to destination) (s service) {
 	}
 	if out.Instances != nil {
 		out.Name = c.names.Take(cmp.Or(draft.Name(hint), "app"))
-		s.name, c.out.Services = out.Name, append(c.out.Services, out)
+		s.name, c.serviceList = out.Name, append(c.serviceList, out)
 	}
 	return s
 }
@@ -74,17 +74,17 @@ func parseInstance(address string, defaultPort int) (in draft.Instance, ok bool)
 
 var limitsFailures = regexp.MustCompile(`^(max_fails|fail_timeout|slow_start)=`)
 
-func (c *converter) readUpstream(up *directive) (s service, instances []draft.Instance) {
+func (l *Log) readUpstream(up *directive) (s service, instances []draft.Instance) {
 	weighted := false
 	for _, d := range up.Block {
 		switch d.Name {
 		case "server":
 			in, ok := parseInstance(d.Arg(0), 80)
 			if !ok {
-				c.report(d, "the server is left out: this is no address")
+				l.Report(d, "the server is left out: this is no address")
 			}
 			if slices.ContainsFunc(d.Args, limitsFailures.MatchString) {
-				c.out.Notes = append(c.out.Notes, remark(d, "health checks and the route's outlier decide when an instance gets no requests, instead of max_fails, fail_timeout and slow_start"))
+				l.Remark(d, "health checks and the route's outlier decide when an instance gets no requests, instead of max_fails, fail_timeout and slow_start")
 			}
 			if _, isDown := d.Option("down"); ok && !isDown {
 				weight, _ := d.Option("weight")
@@ -104,17 +104,17 @@ func (c *converter) readUpstream(up *directive) (s service, instances []draft.In
 			s.balance = "random"
 		case "hash":
 			if s.hashOn = hashKey(d.Arg(0)); s.hashOn == "" {
-				c.report(d, "new clients get the instances in turn: hash_on has no such key")
+				l.Report(d, "new clients get the instances in turn: hash_on has no such key")
 			} else {
 				s.balance = "hash"
 			}
 		case "keepalive", "keepalive_requests", "keepalive_time", "keepalive_timeout":
-			c.out.Notes = append(c.out.Notes, remark(d, "Rondel keeps up to 256 idle connections to an instance, for 30s: see limits.idle_per_instance and timeouts.instance_idle"))
+			l.Remark(d, "Rondel keeps up to 256 idle connections to an instance, for 30s: see limits.idle_per_instance and timeouts.instance_idle")
 		case "resolver_timeout":
-			c.noteTuning(d)
+			l.noteTuning(d)
 		case "zone", "resolver", "ntlm":
 		default:
-			c.report(d, "the directive is left out, so the service may have other instances or choose differently")
+			l.Report(d, "the directive is left out, so the service may have other instances or choose differently")
 		}
 	}
 	if weighted {

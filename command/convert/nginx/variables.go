@@ -63,7 +63,7 @@ func usualName(written string) string {
 }
 
 // lacks says why a template of a directive cannot be kept. It quotes the variable as the file has it.
-func (c *converter) lacks(d *directive, template string) string {
+func (all *Site) lacks(d *directive, template string) string {
 	if i := strings.Index(template, "${?"); i >= 0 {
 		template = template[i:]
 	} else if other := pathMark.ReplaceAllString(template, ""); !isFixed(other) {
@@ -91,7 +91,7 @@ func (c *converter) lacks(d *directive, template string) string {
 	if name == "server_name" {
 		return "the server's name is in another file: write it here, or convert the whole server"
 	}
-	written := cmp.Or(c.spellings[name], "$"+name)
+	written := cmp.Or(all.spellings[name], "$"+name)
 	if name == "uri" { // a capture may have become the rest of the path
 		written = cmp.Or(numbered.FindString(d.String()), written)
 	}
@@ -100,7 +100,7 @@ func (c *converter) lacks(d *directive, template string) string {
 			written = own
 		}
 	}
-	if m := c.maps[name]; m != nil {
+	if m := all.maps[name]; m != nil {
 		return "no routes can have the values of " + written + " here: " + whyNoMap(m)
 	}
 	return "Rondel has nothing like " + written + " here: write its value, or a route for each value"
@@ -116,11 +116,11 @@ const (
 )
 
 // expand replaces the variables in a text by their values or marks.
-func (c *converter) expand(r request, text string) string {
+func (r request) expand(text string) string {
 	size := 0
 	return variable.ReplaceAllStringFunc(text, func(written string) string {
 		name := nameOf(written)
-		value := c.valueOf(r, name)
+		value := r.valueOf(name)
 		if size += len(value); size > maxTemplate {
 			return unknown(name)
 		}
@@ -128,11 +128,11 @@ func (c *converter) expand(r request, text string) string {
 	})
 }
 
-func (c *converter) valueOf(r request, name string) string {
+func (r request) valueOf(name string) string {
 	if value, ok := r.variables[name]; ok {
 		return value
 	}
-	if c.isSpent(r.scope.d) {
+	if r.conv.isSpent(r.scope.d) {
 		return ""
 	}
 	inner := r.set(name, unknown(name)) // for what may refer to itself
@@ -169,11 +169,11 @@ func (c *converter) valueOf(r request, name string) string {
 	case "server_port":
 		return r.listener.port
 	case "server_name":
-		return c.serverName(r.server)
+		return r.site.serverName(r.server)
 	case "document_root", "realpath_root":
-		return c.rootOf(inner)
+		return inner.root()
 	case "request_filename":
-		if located, file := c.fileOf(inner); located.pattern == r.pattern {
+		if located, file := inner.file(); located.pattern == r.pattern {
 			return file
 		}
 	case "1", "2", "3", "4", "5", "6", "7", "8", "9":
@@ -184,23 +184,23 @@ func (c *converter) valueOf(r request, name string) string {
 	} else if isParameter && r.query != vQuery { // the plain mark stands for the client's own
 		return uncertain(name)
 	}
-	if m := c.maps[name]; m != nil && len(r.variables) < maxVariables {
-		if value, ok := c.lookUp(inner, m); ok {
+	if m := r.site.maps[name]; m != nil && len(r.variables) < maxVariables {
+		if value, ok := lookUp(inner, m); ok {
 			return value
 		}
 	}
-	if c.isUnset(r, name) {
+	if isUnset(r, name) {
 		return ""
 	}
 	return unknown(name)
 }
 
 // serverName returns the template for $server_name.
-func (c *converter) serverName(s *server) string {
+func (all *Site) serverName(s *server) string {
 	if lines := s.own["server_name"]; lines != nil {
 		return strings.Replace(strings.TrimPrefix(strings.ToLower(lines[0].Arg(0)), "."), "$hostname", unknown("hostname"), 1)
 	}
-	if c.isBare { // the name is in another file
+	if all.isBare { // the name is in another file
 		return unknown("server_name")
 	}
 	return ""

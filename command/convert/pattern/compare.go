@@ -16,9 +16,27 @@ const (
 
 // Comparer answers questions about sets of paths, and remembers the answers. It ignores Except, and nil stands for all paths.
 type Comparer struct {
-	known map[string]bool
-	steps int
+	known    map[string]bool
+	compiled map[string]*Pattern
+	steps    int
 }
+
+// Compiled returns the pattern for an expression that the converter has built, or nil, for all paths, if that is too large.
+// One expression always gives the same pointer.
+func (c *Comparer) Compiled(source string) *Pattern {
+	p, known := c.compiled[source]
+	if !known {
+		if c.compiled == nil {
+			c.compiled = map[string]*Pattern{}
+		}
+		p, _ = Compile(source)
+		c.compiled[source] = p
+	}
+	return p
+}
+
+// Prefix returns the pattern for the paths that begin with a text.
+func (c *Comparer) Prefix(text string) *Pattern { return c.Compiled("^" + Quote(text)) }
 
 // Overlap reports whether a path may match all patterns.
 func (c *Comparer) Overlap(all ...*Pattern) bool { return c.exists(all, nil) }

@@ -109,6 +109,15 @@ var mayImport = map[string]string{
 		engine:    . message replica restart touch
 		sim:`,
 
+	"command/convert/nginx": `
+		tmpl:
+		site:      tmpl
+		request:   site tmpl
+		answer:    request site tmpl
+		condition: answer request site tmpl
+		render:    answer request site tmpl
+		.:         ./*`,
+
 	// Only package command builds an agent. Those below it reach a running one through api.
 	".": `
 		api:
@@ -146,7 +155,7 @@ func rulesOf(table string) (rules []rule) {
 
 // tableFor returns the table that decides about an import.
 func tableFor(from, to string) string {
-	for _, area := range []string{"agent/proxy", "agent/store/replicate", "agent/store"} {
+	for _, area := range []string{"agent/proxy", "agent/store/replicate", "agent/store", "command/convert/nginx"} {
 		if isIn(area, from) && isIn(area, to) {
 			return area
 		}

@@ -370,7 +370,7 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`if ($request_uri ~ (?<!x)b) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/b/a /a"},
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))
-		for want, paths := range map[string]string{"403": c.denied, prefixDir + "html": c.open} {
+		for want, paths := range map[string]string{"403": c.denied, "/usr/share/nginx/" + "html": c.open} {
 			for path := range strings.FieldsSeq(paths) {
 				if got := load(t, result).ask(path); got != want {
 					t.Errorf("%s %s: %s gets %s\n%s", c.rewrite, c.guard, path, got, result.Text)
@@ -449,7 +449,7 @@ func TestConvert_keepsTheIndexOfALocationWithALookahead(t *testing.T) {
 	t.Parallel()
 	for lookahead, isKept := range map[string]bool{"(?!private)": true, `(?!.*\.html)`: false} {
 		result := mustConvert(t, `server { location ~* ^/docs/`+lookahead+` { root /docs; } location / { deny all; } }`)
-		if strings.Contains(string(result.Text), noIndex[0]) == isKept {
+		if strings.Contains(string(result.Text), []string{draft.NoIndex}[0]) == isKept {
 			t.Errorf("%s:\n%s", lookahead, result.Text)
 		}
 	}

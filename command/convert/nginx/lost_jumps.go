@@ -3,117 +3,103 @@ package nginx
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/nginx/answer"
+	"github.com/rondel-project/rondel/command/convert/nginx/request"
+	"github.com/rondel-project/rondel/command/convert/nginx/site"
+	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // A jump is lost for a request if no route can apply it: its expression cannot be translated or joined with another, or
 // a new path bypasses its location. It still guards the paths that it would lead to rules, so those are denied.
 
-// jumpKey identifies a result of pathsToRules.
-type jumpKey struct {
-	d           *directive
-	in          *scope // several locations may inherit an error_page
-	to          string
-	passed      string // the key of the guards
-	inErrorPage bool
-}
-
 // pathsToRules returns patterns for the paths that a jump may lead to rules, other than those that they have passed. It ignores
-// the rules that all its new paths meet, such as those of a fixed target. Callers find those by a trial or by leadsToRules.
-func pathsToRules(r request, j jump, passed draft.Guards) (found []*pattern.Pattern) {
-	isPage := j.d.Name == "error_page"
-	if isFixed(r.site.withOnlyPath(j)) || isPage && r.inErrorPage {
+// the rules that all its new paths meet, such as those of a fixed target. Callers find those by a trial or by LeadsToRules.
+func pathsToRules(r request.Request, j site.Jump, passed draft.Guards) (found []*pattern.Pattern) {
+	isPage := j.Directive.Name == "error_page"
+	if tmpl.IsFixed(r.Site.WithOnlyPath(j)) || isPage && r.InErrorPage {
 		return nil
 	}
-	r.inErrorPage = r.inErrorPage || isPage && !j.in.isOn("recursive_error_pages")
-	key, all := jumpKey{j.d, j.in, j.to, draft.Key(passed), r.inErrorPage}, []*pattern.Pattern{j.takes}
-	if known, ok := r.found.jumpsToRules[key]; ok || !r.server.isGuarded() {
+	r.InErrorPage = r.InErrorPage || isPage && !j.In.IsOn("recursive_error_pages")
+	key, all := request.JumpKey{j.Directive, j.In, j.To, draft.Key(passed), r.InErrorPage}, []*pattern.Pattern{j.Takes}
+	if known, ok := r.Found.JumpsToRules[key]; ok || !r.Server.IsGuarded() {
 		return known
 	}
-	r.found.jumpsToRules[key] = all // so a path that comes back to this jump counts as one with rules
+	r.Found.JumpsToRules[key] = all // so a path that comes back to this jump counts as one with rules
 
 	add := func(prefix string, targets []*pattern.Pattern) {
 		for _, target := range targets {
-			if len(found) > maxOrigins || r.conv.isSpent(j.d) {
+			if len(found) > request.MaxOrigins || r.Conv.IsSpent(j.Directive) {
 				return
 			}
-			switch origins := r.conv.originsOfJump(j, prefix, target); {
+			switch origins := r.Conv.OriginsOfJump(j, prefix, target); {
 			case origins == pattern.Nothing:
-			case origins != nil && j.from == j.takes:
+			case origins != nil && j.From == j.Takes:
 				found = append(found, origins)
-			case r.patterns.Overlap(j.takes, origins):
-				found = append(found, limitedTo(r.patterns, j.takes, origins))
+			case r.Patterns.Overlap(j.Takes, origins):
+				found = append(found, limitedTo(r.Patterns, j.Takes, origins))
 			}
 		}
 	}
-	for _, later := range j.laterRewrites() {
-		if later.in.leadsToRules([]*directive{later.d}) {
-			add("", []*pattern.Pattern{later.takes})
+	for _, later := range j.LaterRewrites() {
+		if later.In.LeadsToRules([]*site.Directive{later.Directive}) {
+			add("", []*pattern.Pattern{later.Takes})
 		} else {
 			add("", pathsToRules(r, later, passed))
 		}
 	}
-	r.scope, r.uri, r.pattern = r.server.scope, j.to, j.from
-	usual, others := locationsOfNewPath(r)
-	for _, next := range usual.rewrites() { // in the other locations, such a rewrite counts as a rule
-		if usual != r.server.scope && usual.leadsToRules([]*directive{next.d}) && !r.patterns.Covers(next.takes, r.paths()) {
-			add(usual.prefixAround(), []*pattern.Pattern{next.takes})
+	r.Scope, r.URI, r.Pattern = r.Server.Scope, j.To, j.From
+	usual, others := request.LocationsOfNewPath(r)
+	for _, next := range usual.Rewrites() { // in the other locations, such a rewrite counts as a rule
+		if usual != r.Server.Scope && usual.LeadsToRules([]*site.Directive{next.Directive}) && !r.Patterns.Covers(next.Takes, r.Paths()) {
+			add(usual.PrefixAround(), []*pattern.Pattern{next.Takes})
 		}
 	}
 	for _, l := range append(others, usual) {
 		switch {
-		case l == r.server.scope:
-		case l == j.in && j.keepsWholePath(): // otherwise "try_files $uri $uri/index.html" would close its location
-		case l == usual || !hasFurtherRules(r, l, passed) && !l.rewritesToRules():
-			add(l.prefixAround(), pathsToRulesIn(r, l, passed))
-		case l.re != nil && l.re.Unless != nil: // with its exception, a ban on dot files would give a very long pattern
-			add(l.prefixAround(), []*pattern.Pattern{r.patterns.Compiled("/[.]")})
+		case l == r.Server.Scope:
+		case l == j.In && j.KeepsWholePath(): // otherwise "try_files $uri $uri/index.html" would close its location
+		case l == usual || !hasFurtherRules(r, l, passed) && !rewritesToRules(l):
+			add(l.PrefixAround(), pathsToRulesIn(r, l, passed))
+		case l.Regex != nil && l.Regex.Unless != nil: // with its exception, a ban on dot files would give a very long pattern
+			add(l.PrefixAround(), []*pattern.Pattern{r.Patterns.Compiled("/[.]")})
 		default:
-			add(l.prefixAround(), []*pattern.Pattern{patternOf(r.patterns, l)})
+			add(l.PrefixAround(), []*pattern.Pattern{site.PatternOf(r.Patterns, l)})
 		}
 	}
-	if len(found) > maxOrigins {
+	if len(found) > request.MaxOrigins {
 		found = all
 	}
-	r.found.jumpsToRules[key] = found
+	r.Found.JumpsToRules[key] = found
 	return found
 }
 
-// originsOfJump returns a pattern for the paths that a jump may lead to a target. If a variable such as a cookie could lead
-// all paths there by itself, only those count that get there without it. Otherwise one such line would close a site with a ban on dot files.
-func (c *conversion) originsOfJump(j jump, prefix string, target *pattern.Pattern) *pattern.Pattern {
-	origins := j.from.Origins(j.to, prefix, target)
-	if plain := c.site.withOnlyPath(j); plain != j.to && c.patterns.Covers(origins, j.from) {
-		return j.from.Origins(plain, prefix, target)
-	}
-	return origins
-}
-
 // pathsToRulesIn is pathsToRules for all jumps of a location.
-func pathsToRulesIn(r request, l *scope, passed draft.Guards) (paths []*pattern.Pattern) {
-	for _, j := range l.jumps() {
+func pathsToRulesIn(r request.Request, l *site.Scope, passed draft.Guards) (paths []*pattern.Pattern) {
+	for _, j := range l.Jumps() {
 		for _, p := range pathsToRules(r, j, passed) {
-			if l.re == nil {
+			if l.Regex == nil {
 				paths = append(paths, p)
-			} else if r.patterns.Overlap(l.re, p) {
-				paths = append(paths, limitedTo(r.patterns, l.re, p))
+			} else if r.Patterns.Overlap(l.Regex, p) {
+				paths = append(paths, limitedTo(r.Patterns, l.Regex, p))
 			}
 		}
 	}
-	if slices.Contains(paths, l.re) {
-		return []*pattern.Pattern{l.re}
+	if slices.Contains(paths, l.Regex) {
+		return []*pattern.Pattern{l.Regex}
 	}
 	return paths
 }
 
 // pathsToRulesBelow is pathsToRulesIn for a location with a regular expression, and for all within it.
-func pathsToRulesBelow(r request, l *scope) []*pattern.Pattern {
-	paths := pathsToRulesIn(r, l, r.passed)
-	for _, inner := range l.regexes {
+func pathsToRulesBelow(r request.Request, l *site.Scope) []*pattern.Pattern {
+	paths := pathsToRulesIn(r, l, r.Passed)
+	for _, inner := range l.Regexes {
 		for _, p := range pathsToRulesBelow(r, inner) {
-			paths = append(paths, limitedTo(r.patterns, l.re, p))
+			paths = append(paths, limitedTo(r.Patterns, l.Regex, p))
 		}
 	}
 	return paths
@@ -129,76 +115,77 @@ func limitedTo(patterns *pattern.Comparer, limit, p *pattern.Pattern) *pattern.P
 
 // withPathsToRulesDenied returns the answers for requests without some jumps that are left out. It denies those that a jump may lead
 // to rules that their usual answers lack.
-func withPathsToRulesDenied(r request, lost []jump, usual []answer) []answer {
-	if r.isTrial || r.isIndex {
+func withPathsToRulesDenied(r request.Request, lost []site.Jump, usual []answer.Answer) []answer.Answer {
+	if r.IsTrial || r.IsIndex {
 		return usual
 	}
 	for _, j := range lost {
 		var targets, denied []*pattern.Pattern
 		for _, a := range usual {
-			if !a.isError() {
-				targets = unique(append(targets, pathsToRules(r, j, a.Guards)...))
+			if !a.IsError() {
+				targets = site.Unique(append(targets, pathsToRules(r, j, a.Guards)...))
 			}
 		}
-		for _, target := range overlapping(r.patterns, r.paths(), targets) {
-			if paths := clientPathsFor(r, target); letsSomePass(r, usual, paths) {
+		for _, target := range overlapping(r.Patterns, r.Paths(), targets) {
+			if paths := request.ClientPathsFor(r, target); answer.LetsSomePass(r, usual, paths) {
 				denied = append(denied, paths)
 			}
 		}
 		if denied == nil {
 			continue
 		}
-		r.found.doubts.add(j.d, j.takes) // the denial may miss a path outside ASCII
-		r.found.doubts.addUnseen(j.takes)
-		denial := r.denyNewPath(j.d, "those that the line may lead to further rules, since no route applies it")
+		r.Found.Doubts.Add(j.Directive, j.Takes) // the denial may miss a path outside ASCII
+		r.Found.Doubts.AddUnseen(j.Takes)
+		denial := answer.DenyNewPath(r, j.Directive, "those that the line may lead to further rules, since no route applies it")
 		if denial.Pattern = pattern.Union(denied); denial.Pattern == nil {
-			denial.Pattern, usual = r.pattern, nil
+			denial.Pattern, usual = r.Pattern, nil
 		}
-		usual = append([]answer{denial}, usual...)
+		usual = append([]answer.Answer{denial}, usual...)
 	}
 	return usual
 }
 
 // denyJumpsOf rejects those requests that a location which is left out may lead to rules.
-func denyJumpsOf(r request, l *scope) (denials []answer) {
-	for _, target := range pathsToRulesIn(r, l, r.passed) {
-		denial := r.denyNewPath(l.d, "those that the location may lead to further rules, since no route has it")
-		if denial.Pattern = cmp.Or(clientPathsFor(r, target), r.pattern); denial.Pattern != pattern.Nothing {
+func denyJumpsOf(r request.Request, l *site.Scope) (denials []answer.Answer) {
+	for _, target := range pathsToRulesIn(r, l, r.Passed) {
+		denial := answer.DenyNewPath(r, l.Directive, "those that the location may lead to further rules, since no route has it")
+		if denial.Pattern = cmp.Or(request.ClientPathsFor(r, target), r.Pattern); denial.Pattern != pattern.Nothing {
 			denials = append(denials, denial)
 		}
 	}
 	return denials
 }
 
-// clientPathsFor returns a pattern for at least those requests whose present path matches a target, or nil for all.
-func clientPathsFor(r request, target *pattern.Pattern) *pattern.Pattern {
-	switch zone := r.zonePaths(); {
-	case r.uri != vPath:
-		return r.originsOf("", target)
-	case !r.patterns.Overlap(zone, r.pattern, target):
-		return pattern.Nothing
-	case r.patterns.Covers(target, zone, r.pattern):
-		return nil
-	default:
-		return cmp.Or(r.patterns.Both(zone, r.pattern, target), target)
-	}
-}
-
-// letsSomePass reports whether a request with one of some paths may get an answer that is no error.
-func letsSomePass(r request, answers []answer, paths *pattern.Pattern) bool {
-	zone := r.zonePaths()
-	for _, a := range answers {
-		if !a.isError() && r.patterns.Overlap(zone, paths, a.Pattern) {
-			return true
-		}
-		if a.isError() && draft.Key(a.When) == draft.Key(r.when) && r.patterns.Covers(a.Pattern, zone, paths) {
-			break
-		}
-	}
-	return false
-}
-
 // overlapping returns those targets that one of some paths may match.
 func overlapping(patterns *pattern.Comparer, paths *pattern.Pattern, targets []*pattern.Pattern) []*pattern.Pattern {
 	return slices.DeleteFunc(targets, func(target *pattern.Pattern) bool { return !patterns.Overlap(paths, target) })
+}
+
+// hiddenBy returns the paths of those steps of a scope that rewrite. around matches at least the paths that reach them, or is nil.
+func hiddenBy(patterns *pattern.Comparer, s *site.Scope, steps []*site.Step, around *pattern.Pattern) (list []site.Hidden) {
+	for _, st := range steps {
+		if st.Directive.Name != "rewrite" || st.RedirectStatus() != 0 || st.IsForMissingFiles {
+			continue
+		}
+		paths := st.Paths()
+		if around != nil && patterns.Covers(paths, around) {
+			paths = around
+		} else if around != nil {
+			paths = cmp.Or(patterns.Both(nil, around, paths), paths)
+		}
+		l := s.Location()
+		if site.HasPrefix(paths) || site.HasPrefix(l.Regex) || len(l.PrefixAround()) > len("/") && !strings.HasPrefix(l.Path, "@") {
+			list = append(list, site.Hidden{Directive: st.Directive, Paths: paths})
+		}
+	}
+	return list
+}
+
+// rewritesToRules reports whether a location's rewrites lead to rules, whatever values their variables have.
+func rewritesToRules(l *site.Scope) bool {
+	var lines []*site.Directive
+	for _, j := range l.Rewrites() {
+		lines = append(lines, j.Directive)
+	}
+	return l.LeadsToRules(lines)
 }

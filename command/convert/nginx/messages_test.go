@@ -337,7 +337,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 	} {
 		result := mustConvert(t, "map $arg_a $closed { 1 1; } limit_req_zone $remote_addr zone=all:1m rate=1r/s; "+
 			`geo $office { 10.0.0.0/8 1; } map $office $key { 1 ""; default $remote_addr; } limit_req_zone $key zone=some:1m rate=1r/s; server { root /r; `+c.text+" }")
-		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return n.Text == loginNote }) // see the converted files
+		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return strings.HasPrefix(n.Text, "after a login") }) // see the converted files
 		said, notes := messages(result), fmt.Sprint(result.Notes)
 		if !strings.Contains(string(result.Text), c.output) || strings.Contains(string(result.Text), "501") ||
 			!strings.Contains(said, c.difference) || (said == "") != (c.difference == "") || !strings.Contains(notes, c.note) || (len(result.Notes) == 0) != (c.note == "") {

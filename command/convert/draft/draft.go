@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -179,18 +178,6 @@ func (g Guards) Include(o Guards) bool {
 	addresses := len(o.Allow)+len(o.Deny) == 0 || slices.Equal(g.Allow, o.Allow) && slices.Equal(g.Deny, o.Deny)
 	login := o.Login == Login{} || g.Login == o.Login && slices.Equal(g.SkipFrom, o.SkipFrom)
 	return addresses && login && (o.Rate == Rate{} || g.Rate == o.Rate)
-}
-
-// And returns the guards for the requests that pass both. It reports whether one route can have them.
-func (g Guards) And(o Guards) (Guards, bool) {
-	if len(g.Allow)+len(g.Deny) == 0 {
-		g.Allow, g.Deny = o.Allow, o.Deny
-	}
-	if g.Login == (Login{}) {
-		g.Login, g.SkipFrom = o.Login, o.SkipFrom
-	}
-	g.Rate = cmp.Or(g.Rate, o.Rate)
-	return g, g.Include(o)
 }
 
 // Place is a line of the converted file.

@@ -55,7 +55,7 @@ func checkBypassed(r request.Request, a answer.Answer) answer.Answer {
 			continue
 		}
 		if a.Status < 400 && !r.IsIndex {
-			if targets := overlapping(r.Patterns, b.Paths, pathsToRulesIn(r, l, a.Guards)); len(targets) > 0 {
+			if targets := overlapping(r.Patterns, b.Paths, pathsToRulesIn(r, l)); len(targets) > 0 {
 				b.Lost = cmp.Or(pattern.Union(targets), site.PatternOf(r.Patterns, l))
 				lost = append(lost, b)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/command/convert/draft"
 )
 
 func TestConvert_keepsGuards(t *testing.T) {

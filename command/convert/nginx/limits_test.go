@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/nginx/site"
 )
 
 func repeat(n int, format string) string {
@@ -46,8 +47,8 @@ func TestConvert_namesWhatItCannotRead(t *testing.T) {
 		{`server { if ($arg_a !~* "a\\") { return 403; } }`, "or in a backslash"},
 		{"map $host $a {\n ~*(a 1; } server {}", "site.conf:2: the regular expression is not valid"},
 		{"server { return soon; }", "no status"},
-		{"server {\n" + repeat(MaxPatterns+1, `location ~ a%d { return 404; }`) + "}", "more than 1000 regular expressions"},
-		{"server {\n" + repeat(MaxZones+1, `location = /%d {}`) + "}", "more than 20000 locations"},
+		{"server {\n" + repeat(site.MaxPatterns+1, `location ~ a%d { return 404; }`) + "}", "more than 1000 regular expressions"},
+		{"server {\n" + repeat(site.MaxZones+1, `location = /%d {}`) + "}", "more than 20000 locations"},
 		{"server { location / {\n" + repeat(40, `if ($http_a%d) { set $a "${a}1"; }`) + "} }", "too many combinations"},
 	} {
 		if _, err := convert("site.conf", c.text); err == nil || !strings.Contains(err.Error(), c.want) {

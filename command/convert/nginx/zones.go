@@ -20,7 +20,6 @@ func (c *converter) settleLoosened(s *site.Server) {
 		if !c.site.MustNotBeLeftOut(l) {
 			hideForLocation(c.conv.Patterns, l)
 			guarded := pathsToRulesBelow(anyRequest, l)
-			clear(anyRequest.Found.JumpsToRules) // they hold only for the locations as they were
 			if guarded == nil {
 				l.LeaveOut()
 				c.conv.Log.Report(l.Directive, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")

@@ -28,10 +28,9 @@ type Findings struct {
 	HasUpstream   bool // requests reach one, which could send X-Accel-Redirect
 	ReadsHost     bool // a condition has, so the server's hosts may get different answers
 
-	choices      map[string][]Choice            // see ChoicesIn
-	JumpsToRules map[JumpKey][]*pattern.Pattern // see pathsToRules
-	directories  []Directory                    // see DirectoriesOf
-	downloads    []*DownloadDirectory           // see DownloadDirectories
+	choices     map[string][]Choice  // see ChoicesIn
+	directories []Directory          // see DirectoriesOf
+	downloads   []*DownloadDirectory // see DownloadDirectories
 }
 
 // FindingsOf returns those of a server.
@@ -40,7 +39,7 @@ func (c *Conversion) FindingsOf(s *site.Server) *Findings {
 		c.found[s] = &Findings{
 			Entered: map[*site.Scope]bool{}, Detours: map[*site.Scope][]Detour{}, GuardsNewPaths: map[*site.Scope]bool{}, TakesNewPaths: map[*site.Scope]bool{},
 			Lenders: map[Lender][]string{}, Doubts: Doubts{server: s, Sources: map[string]bool{}},
-			choices: map[string][]Choice{}, JumpsToRules: map[JumpKey][]*pattern.Pattern{},
+			choices: map[string][]Choice{},
 		}
 	}
 	return c.found[s]

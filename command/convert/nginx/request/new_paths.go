@@ -203,25 +203,6 @@ func isTriedBefore(l *site.Scope, chosen *site.Scope) bool {
 	return slices.Contains(tried, l)
 }
 
-// JumpKey identifies a result of pathsToRules.
-type JumpKey struct {
-	Directive   *site.Directive
-	In          *site.Scope // several locations may inherit an error_page
-	To          string
-	Passed      string // the key of the guards
-	InErrorPage bool
-}
-
-// OriginsOfJump returns a pattern for the paths that a jump may lead to a target. If a variable such as a cookie could lead
-// all paths there by itself, only those count that get there without it. Otherwise one such line would close a site with a ban on dot files.
-func (c *Conversion) OriginsOfJump(j site.Jump, prefix string, target *pattern.Pattern) *pattern.Pattern {
-	origins := j.From.Origins(j.To, prefix, target)
-	if plain := c.Site.WithOnlyPath(j); plain != j.To && c.Patterns.Covers(origins, j.From) {
-		return j.From.Origins(plain, prefix, target)
-	}
-	return origins
-}
-
 // ClientPathsFor returns a pattern for at least those requests whose present path matches a target, or nil for all.
 func ClientPathsFor(r Request, target *pattern.Pattern) *pattern.Pattern {
 	switch zone := r.ZonePaths(); {
@@ -264,33 +245,6 @@ var readsBeginning = regexp.MustCompile(`(^|[^\[])\^|\\[AbB]`)
 func TestsOnlyRest(patterns *pattern.Comparer, p *pattern.Pattern, dir string) bool {
 	inRest := patterns.Compiled("^" + pattern.Quote(strings.TrimSuffix(dir, "/")) + ".*(?:" + p.Source + ")")
 	return !readsBeginning.MatchString(p.Source) && inRest != nil && patterns.Covers(inRest, patterns.Prefix(dir), p)
-}
-
-// LocationsOfNewPath returns the location that a request's new path gets unless it gets one of the others.
-func LocationsOfNewPath(r Request) (usual *site.Scope, others []*site.Scope) {
-	paths, lead := r.Paths(), r.PathLead()
-	var add func(list []*site.Scope)
-	add = func(list []*site.Scope) {
-		for _, l := range list {
-			if r.Patterns.Overlap(paths, site.PatternOf(r.Patterns, l)) {
-				others = append(others, l)
-				add(l.Regexes)
-			}
-		}
-	}
-	for _, l := range r.Server.Locations {
-		if strings.HasPrefix(l.Path, lead) && (l.Exact || l.Path != lead) {
-			add([]*site.Scope{l})
-		}
-	}
-	usual, regexes := r.Server.Descend(lead, false)
-	if i := slices.IndexFunc(regexes, func(l *site.Scope) bool {
-		return r.Patterns.Covers(l.Regex, paths) && !slices.Contains(r.Server.Loosened, l)
-	}); i >= 0 {
-		usual, regexes = regexes[i], slices.Concat(regexes[:i], regexes[i].Regexes)
-	}
-	add(regexes)
-	return usual, others
 }
 
 // GuardsOtherwise reports whether a location keeps a request out by something that is no rule in a route. What the request meets on

@@ -2,9 +2,7 @@ package site
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
@@ -14,48 +12,16 @@ import (
 // Jump is a line that gives requests a new path, with which nginx chooses a location again: a rewrite or a fallback.
 type Jump struct {
 	Directive *Directive
-	In        *Scope           // its location or server
 	Takes     *pattern.Pattern // matches at least the paths that it applies to
-	From      *pattern.Pattern // takes, or wholePath
-	To        string           // a template with the captures of from
-	goesOn    bool             // later rewrites of its scope see the new path
+	target    string
 }
 
-var (
-	anyPath   = pattern.Must("^/")
-	wholePath = pattern.Must("^(/.*)$")
-)
+var anyPath = pattern.Must("^/")
 
-// newJump reads a line's target, which may have the captures of a pattern or else the whole path.
-func newJump(d *Directive, in *Scope, takes *pattern.Pattern, target string) Jump {
-	path, _, _ := strings.Cut(strings.ReplaceAll(target, "$is_args", "?"), "?")
-	template := tmpl.Variable.ReplaceAllStringFunc(path, func(written string) string {
-		name := tmpl.NameOf(written)
-		for n, own := range takes.SubexpNames() {
-			if n > 0 && (name == strconv.Itoa(n) || name == strings.ToLower(own)) {
-				return "${" + strconv.Itoa(n) + "}"
-			}
-		}
-		switch tmpl.UsualName(name) {
-		case "uri", "request_uri":
-			return tmpl.Path
-		case "host", "http_host", "server_name":
-			return pattern.HostName
-		}
-		return tmpl.Unknown(name)
-	})
-	if strings.Contains(template, tmpl.Path) && !tmpl.Capture.MatchString(template) {
-		return Jump{Directive: d, In: in, Takes: takes, From: wholePath, To: strings.ReplaceAll(template, tmpl.Path, "${1}")}
-	}
-	return Jump{Directive: d, In: in, Takes: takes, From: takes, To: strings.ReplaceAll(template, tmpl.Path, tmpl.Unknown("uri"))}
-}
-
-// onlyCaptures finds an expression that has nothing but slashes outside of its one capture. The empty groups stand for those of a lookahead.
-var onlyCaptures = regexp.MustCompile(`^\^/?(\(\))*\([^()]+\)(/\??)?\$?$`)
-
-// KeepsWholePath reports whether the new path contains the old one, so that repeating the jump uncovers nothing.
-func (j Jump) KeepsWholePath() bool {
-	return onlyCaptures.MatchString(j.From.Source) && tmpl.Capture.MatchString(j.To)
+// VariesWithPath reports whether the new path of one of a server's jumps may hold a part of the old one.
+func (all *Site) VariesWithPath(s *Server, j Jump) bool {
+	path, _, _ := strings.Cut(strings.ReplaceAll(j.target, "$is_args", "?"), "?")
+	return slices.ContainsFunc(all.VariablesIn(path), s.mayHavePath)
 }
 
 // JumpOf returns the jump of a step. It reports false for any other step.
@@ -64,9 +30,7 @@ func (s *Scope) JumpOf(st *Step) (Jump, bool) {
 	if st.Directive.Name != "rewrite" || st.RedirectStatus() != 0 || st.Directive.Arg(2) == "break" && in != s.Server.Scope {
 		return Jump{}, false
 	}
-	j := newJump(st.Directive, in, st.Paths(), st.Directive.Arg(1))
-	j.goesOn = st.goesOnRewritten()
-	return j, true
+	return Jump{st.Directive, st.Paths(), st.Directive.Arg(1)}, true
 }
 
 // rewriteSteps returns a scope's rewrites, also those within conditions, except for the redirects of literal paths.
@@ -89,14 +53,6 @@ func (s *Scope) Rewrites() (jumps []Jump) {
 		}
 	}
 	return jumps
-}
-
-// LaterRewrites returns those that a jump's new path meets before it gets a location.
-func (j Jump) LaterRewrites() []Jump {
-	if j.Directive.Name != "rewrite" {
-		return j.In.Server.Rewrites()
-	}
-	return slices.DeleteFunc(j.In.Rewrites(), func(other Jump) bool { return !j.goesOn || other.Directive.Index <= j.Directive.Index })
 }
 
 // Jumps returns a location's rewrites and fallbacks, and those of the named locations that it falls back to.
@@ -128,10 +84,10 @@ func (s *Scope) JumpsBy(fallbacks []*Directive) (jumps []Jump) {
 
 // fallbackJumps returns the jump of a location's fallback, and one for each rewrite that changes $uri before it.
 func (l *Scope) fallbackJumps(d *Directive, target string) []Jump {
-	jumps := []Jump{newJump(d, l, cmp.Or(l.Regex, anyPath), target)}
+	jumps := []Jump{{d, cmp.Or(l.Regex, anyPath), target}}
 	for _, st := range l.rewriteSteps() {
 		if path, _, _ := strings.Cut(st.Directive.Arg(1), "?"); st.Directive.Arg(2) == "break" && strings.Contains(target, "$uri") {
-			jumps = append(jumps, newJump(d, l, st.Paths(), strings.ReplaceAll(target, "$uri", path)))
+			jumps = append(jumps, Jump{d, st.Paths(), strings.ReplaceAll(target, "$uri", path)})
 		}
 	}
 	return jumps
@@ -176,17 +132,6 @@ func (s *Server) withLiterals(target string) []string {
 		targets = targets[:min(len(targets), maxTargets)]
 	}
 	return targets
-}
-
-// WithOnlyPath returns a jump's template with "-" for each variable that cannot hold a part of the path.
-func (all *Site) WithOnlyPath(j Jump) string {
-	return tmpl.Mark.ReplaceAllStringFunc(j.To, func(written string) string {
-		name := tmpl.Mark.FindStringSubmatch(written)[1]
-		if slices.ContainsFunc(all.VariablesIn("${"+name+"}"), j.In.Server.mayHavePath) {
-			return written
-		}
-		return "-"
-	})
 }
 
 // mayHavePath reports whether a variable of a server may hold a part of the request's path.

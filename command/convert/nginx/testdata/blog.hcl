@@ -2,9 +2,7 @@
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
-# A route that you add keeps the access rules of the others only if it has pattern or when, and order = 5 or more. To make it match before them, give it a longer path.
-# blog.conf:19: fastcgi_pass unix:/run/php/blog.sock
-#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
+# A route that you add keeps the access rules of the others only if it has pattern or when, and order = 4 or more. To make it match before them, give it a longer path.
 
 proxy {
   http                 = ":80"
@@ -41,22 +39,14 @@ route "xmlrpc-php" {
 # blog.conf:10: location ~ /\.(?!well-known).*
 route "dot-files" {
   pattern = "/\\.(?:[^w]|\\z|w[^e]|w\\z|we[^l]|we\\z|wel[^l]|wel\\z|well[^\\-]|well\\z|well-[^k]|well-\\z|well-k[^n]|well-k\\z|well-kn[^o]|well-kn\\z|well-kno[^w]|well-kno\\z|well-know[^n]|well-know\\z)"
-  order   = 2
-  respond { status = 403 }
-}
-
-# blog.conf:11: location ~* /(?:uploads|files)/.*\.php$
-#   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII gets 403 where it could avoid a rule; ordinary paths are not affected
-route "odd-paths" {
-  path    = ["/", "/media/"]
-  pattern = "[\\x{17F}\\x{212A}]"
+  order   = 1
   respond { status = 403 }
 }
 
 # blog.conf:11: location ~* /(?:uploads|files)/.*\.php$
 route "uploads-files-php" {
-  pattern = "(?i)/(?:uploads|files)/.*\\.php\\n?$"
-  order   = 3
+  pattern = "(?i)/(?:uploads|files)/.*\\.php$"
+  order   = 2
   respond { status = 403 }
 }
 
@@ -82,7 +72,7 @@ route "php" {
 # blog.conf:14: location /wp-admin
 route "wp-admin" {
   pattern = "^/wp-admin"
-  order   = 5
+  order   = 4
   service = "php"
   allow   = ["10.0.0.0/8"]
   files { root = "/srv/blog" }
@@ -96,8 +86,7 @@ route "wp-admin" {
 
 # blog.conf:17: location ~ \.php$
 route "wp-admin-scripts" {
-  pattern = "^/wp-admin.*\\.php\\n?$"
-  order   = 1
+  pattern = "^/wp-admin.*\\.php$"
   service = "php"
   allow   = ["10.0.0.0/8"]
   files { root = "/srv/blog" }
@@ -111,8 +100,8 @@ route "wp-admin-scripts" {
 
 # blog.conf:23: location ~ \.php$
 route "scripts" {
-  pattern = "\\.php\\n?$"
-  order   = 4
+  pattern = "\\.php$"
+  order   = 3
   service = "php"
   files { root = "/srv/blog" }
   fastcgi {
@@ -124,8 +113,8 @@ route "scripts" {
 
 # blog.conf:27: location ~* \.(js|css|png|jpg)$
 route "assets" {
-  pattern = "(?i)\\.(js|css|png|jpg)\\n?$"
-  order   = 3
+  pattern = "(?i)\\.(js|css|png|jpg)$"
+  order   = 2
   files {
     root    = "/srv/blog"
     max_age = "3650d"

@@ -2,8 +2,6 @@
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
-# front-controller.conf:7: fastcgi_pass php:9000
-#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http                 = ":8080"
@@ -49,6 +47,6 @@ route "index-php" {
 
 # front-controller.conf:14: location ~ \.php$
 route "scripts" {
-  pattern = "\\.php\\n?$"
+  pattern = "\\.php$"
   respond { status = 404 }
 }

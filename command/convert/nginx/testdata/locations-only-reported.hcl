@@ -3,11 +3,7 @@
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # locations-only-reported.conf:1: location ~ ^/monitor/index\.php(.*)$
-#   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
-# locations-only-reported.conf:1: location ~ ^/monitor/index\.php(.*)$
 #   the file has no server, so other paths may get 404: to translate those too, convert the file that includes this one
-# locations-only-reported.conf:5: fastcgi_pass 127.0.0.1:9000
-#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http                 = ":80"

@@ -2,10 +2,6 @@
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
-# nested-scripts.conf:7: location ~ ^/tool/(.+\.php)$
-#   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
-# nested-scripts.conf:7: fastcgi_pass 127.0.0.1:9000
-#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http                 = ":80"
@@ -56,7 +52,7 @@ route "tool" {
 
 # nested-scripts.conf:7: location ~ ^/tool/(.+\.php)$
 route "tool-scripts" {
-  pattern = "^/tool/(.+\\.php)\\n?$"
+  pattern = "^/tool/(.+\\.php)$"
   service = "php"
   files { root = "/opt" }
   fastcgi {
@@ -68,7 +64,7 @@ route "tool-scripts" {
 
 # nested-scripts.conf:8: location ~* ^/tool/(.+\.(css|js))$
 route "tool-css-js" {
-  pattern = "^/tool(?i:/(.+\\.(css|js))\\n?$)"
+  pattern = "^/tool(?i:/(.+\\.(css|js))$)"
   files {
     root    = "/opt"
     max_age = "1d"
@@ -77,7 +73,7 @@ route "tool-css-js" {
 
 # nested-scripts.conf:10: location ~ \.php$
 route "scripts" {
-  pattern = "\\.php\\n?$"
+  pattern = "\\.php$"
   order   = 1
   service = "php"
   files { root = "/srv/site" }

@@ -80,14 +80,6 @@ route "workers" {
 }
 
 # proxies.conf:26: location ~ ^/theme/(.*)
-#   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII gets 403 where it could avoid a rule; ordinary paths are not affected
-route "odd-paths" {
-  path    = ["/", "/search/", "/files/", "/theme/", "/v1/"]
-  pattern = "^/theme/.*\\n|^/v1/.*\\n"
-  respond { status = 403 }
-}
-
-# proxies.conf:26: location ~ ^/theme/(.*)
 route "theme" {
   path       = "/theme/"
   service    = "workers"
@@ -139,7 +131,6 @@ route "add-slash" {
 # proxies.conf:38: location /v1
 route "v1-legacy" {
   pattern    = "^/v1"
-  order      = 1
   service    = "legacy"
   error_page = "/srv/board/errors/50x.html"
   buffer     = "20MiB"

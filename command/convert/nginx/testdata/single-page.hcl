@@ -1,7 +1,5 @@
 # Converted by rondel convert from single-page.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
-# single-page.conf:9: location ~* \.(js|css|svg|woff2)$
-#   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 
 proxy {
   http                 = ":8080"
@@ -42,7 +40,7 @@ route "icons" {
 # single-page.conf:9: location ~* \.(js|css|svg|woff2)$
 route "assets" {
   path    = ["/", "/icons/"]
-  pattern = "(?i)\\.(js|css|svg|woff2)\\n?$"
+  pattern = "(?i)\\.(js|css|svg|woff2)$"
   files { root = "/srv/notes/dist" }
   headers {
     inherit  = false

@@ -3,10 +3,6 @@
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # A route that you add keeps the access rules of the others only if it has pattern or when, and order = 1 or more. To make it match before them, give it a longer path.
-# versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
-#   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
-# versions-reported.conf:19: fastcgi_pass 127.0.0.1:9000
-#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http                 = ":80"

@@ -1,0 +1,23 @@
+# Converted by rondel convert from redirect-to-instance-port.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
+
+proxy {
+  http            = ":80"
+  ipv4_only       = ["http"]
+  strict_requests = true
+  nginx_statuses  = true
+  limits { request_body = "1MiB" }
+  headers { response = { Server = "", "X-Accel-*" = "" } }
+}
+
+service "app" { port = 3001 }
+
+# redirect-to-instance-port.conf:3: location /
+route "app" {
+  buffer = "1MiB"
+  headers {
+    request   = { "*_*" = "", Forwarded = "" }
+    locations = { "http://shop.example.com:3001/" = "/" }
+  }
+}

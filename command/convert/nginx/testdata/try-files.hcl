@@ -1,0 +1,19 @@
+# Converted by rondel convert from try-files.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+
+proxy {
+  http                 = ":80"
+  ipv4_only            = ["http"]
+  strict_requests      = true
+  nginx_statuses       = true
+  redirect_directories = true
+  limits { request_body = "1MiB" }
+}
+
+# try-files.conf:3: location /
+route "site" {
+  files {
+    root = "/srv/site"
+    try  = ["{path}", "{path}.html", "{path}/"]
+  }
+}

@@ -83,6 +83,8 @@ func newWebSite(t *testing.T) *webSite {
 	r = add("static", "static")
 	r.Path, r.StripPrefix, r.Files = "/static", true, route.Files{Root: s.dir + "/public", MaxAge: time.Hour}
 	r.Headers.Response = option.Map{"Vary": "Origin"}
+	r = add("pragma", "pragma")
+	r.Files.Root, r.Headers.Response = s.dir+"/public", option.Map{"Pragma": "no-cache"}
 	r = add("git", "shop")
 	r.StripPrefix, r.Headers = true, route.Headers{Request: option.Map{"X-Role": "guest"}, Response: option.Map{"X-Powered-By": ""}, Cookies: "Secure"}
 	r = add("down", "down")
@@ -185,6 +187,7 @@ func TestSteps_inEveryVersion(t *testing.T) {
 			{"GET /static", "301 *|Location: /static/"},
 			{"GET /static/docs/", "200 docs"},
 			{"GET /static/none", "404 *|Cache-Control: no-store"},
+			{"GET /pragma/none", "404 *|Cache-Control: no-store|Pragma: no-cache"},
 			{"GET /static/" + strings.Repeat("a", 300), "404 *"},
 			{"POST /static/a.txt", "404 *"},
 			{"GET /app.fcgi", "200 app"}, {"GET /docs/%61.pl", "200 app"},

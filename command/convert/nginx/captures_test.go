@@ -22,7 +22,7 @@ func TestConvert_losesOnlyTheCapturesThatPCREFillsOtherwise(t *testing.T) {
 func TestConvert_capturesTheNewPathInASecondRewrite(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ first, expression, want string }{
-		{"rewrite ^/v1/(.*)$ /$1 last;", "^(.*)$", `"/c/b/{rest}"`},
+		{"rewrite ^/v1/(.*)$ /b/$1 last;", "^(.*)$", `"/c/b/{rest}"`},
 		{"location /v1/ { rewrite ^ /b$uri last; }", "^(/b/.*)$", `"/c/b/v1/{rest}"`},
 	} {
 		result := mustConvert(t, "server { "+c.first+" location /b/ { rewrite "+c.expression+" /c$1 break; "+toApp+" } }")

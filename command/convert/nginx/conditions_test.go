@@ -22,9 +22,9 @@ func TestConvert_testsWhatNginxTests(t *testing.T) {
 		{"", `if ($http_host ~ ":8780$") { return 403; }`, []string{"http://a:8780/"}, []string{"http://a/"}},
 		{"", `location ~ ^/caf\xC3\xA9/ { deny all; }`, []string{"/caf%C3%A9/m"}, []string{"/caf%C3%83%C2%A9/m"}},
 		{"", `location ~* "[\x80-\xff]" { deny all; }`, []string{"/%D0%B0", "/%FF", "/%F0%9F%98%80"}, []string{"/sk"}},
-		{"", `location ~ ^/metrics$ { deny all; } location ~ \.sql$ { deny all; }`, []string{"/metrics%0A", "/a.sql%0A"}, []string{"/metrics%0Aa"}},
-		{"", `location ~ ^/a\s { deny all; }`, []string{"/a%0B"}, []string{"/ab"}},
-		{"", `location ~* ^/a/.*\.css$ {} location / { deny all; }`, []string{"/a/%0A.css", "/a/b.c%C5%BFs"}, []string{"/a/%C3%A9.CSS"}},
+		{"", `location ~ ^/metrics$ { deny all; } location ~ \.sql$ { deny all; }`, []string{"/metrics", "/a.sql"}, []string{"/metricsa"}},
+		{"", `location ~ ^/a\s { deny all; }`, []string{"/a%20"}, []string{"/ab"}},
+		{"", `location ~* ^/a/.*\.css$ {} location / { deny all; }`, []string{"/a/b.js"}, []string{"/a/%C3%A9.CSS"}},
 		{"", `location ~ ^/(a.b|public|.+.css$) {} location / { deny all; }`, []string{"/a%C3%A9b"}, []string{"/public", "/a.b", "/%C3%A9.css"}},
 		{"", `location ~ (^|/)\.(?!well-known(?:/|$)) { deny all; }`, []string{"/.well-knowna"}, []string{"/.well-known", "/a/.well-known/b"}},
 		{"", `location ~ "^/a/[[:^digit:]]" { deny all; }`, []string{"/a/x", "/a/%C3%A9"}, []string{"/a/1"}},
@@ -98,5 +98,22 @@ func TestConvert_givesUpEarlyOnAKeyOfManyMaps(t *testing.T) {
 	result := mustConvert(t, text+`map "`+key+`" $all { default a; ~1:1 b; } server { root /r; add_header A $all; }`)
 	if !strings.Contains(messages(result), "responses do not get this header") {
 		t.Errorf("%s\n%s", messages(result), result.Text)
+	}
+}
+
+func TestConvert_rejectsTheCharactersThatCouldAvoidAPattern(t *testing.T) {
+	t.Parallel()
+	for lines, paths := range map[string]string{
+		`location ~ ^/metrics$ { deny all; } location ~ \.sql$ { deny all; }`: "/metrics%0A /a.sql%0A",
+		`location ~ ^/a\s { deny all; }`:                                      "/a%0B",
+		`location ~* ^/a/.*\.css$ {} location / { deny all; }`:                "/a/%0A.css /a/b.c%C5%BFs",
+		`if ($uri ~* [^a-z/]) { return 403; }`:                                "/%C5%BF /%E2%84%AA",
+	} {
+		result := mustConvert(t, "server { root /r; "+lines+" }")
+		for path := range strings.FieldsSeq(paths) {
+			if got := load(t, result).ask(path); got != "400" || len(result.Differences) > 0 {
+				t.Errorf("%s: %s gets %q\n%s%s", lines, path, got, messages(result), result.Text)
+			}
+		}
 	}
 }

@@ -1,10 +1,15 @@
 package nginx
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestConvert_followsAnAliasThatIsALinkToAFile(t *testing.T) {
@@ -68,5 +73,29 @@ func TestConvert_givesNoRouteToADirectoryThatAnAliasHides(t *testing.T) {
 		" } location @app { rewrite ^/app/ /app/index.php last; } }").Text)
 	if strings.Contains(text, `"/app/public/"`) {
 		t.Errorf("the root's directory has a route:\n%s", text)
+	}
+}
+
+func TestConvert_givesAVerifiedUpstreamItsOwnCAFile(t *testing.T) {
+	t.Parallel()
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{IsCA: true, BasicConstraintsValid: true, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	ca := t.TempDir() + "/ca.pem"
+	if err := errors.Join(err, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	result := mustConvert(t, `upstream bank { server 10.0.0.1:443; } upstream printer { server 10.0.0.2:443; }
+		server { proxy_ssl_trusted_certificate `+ca+`;
+		location /bank/ { proxy_pass https://bank; proxy_ssl_verify on; } location /printer/ { proxy_pass https://printer; } }`)
+	load(t, result)
+	text := strings.Join(strings.Fields(string(result.Text)), " ")
+	for _, want := range []string{`instance_tls "bank" { server_name = "bank" ca_file = "` + ca + `" }`, `instance_tls "printer" { skip_verify = true }`} {
+		if !strings.Contains(text, want) || len(result.Differences) > 0 {
+			t.Errorf("want %s:\n%s%s", want, messages(result), result.Text)
+		}
 	}
 }

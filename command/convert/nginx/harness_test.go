@@ -57,6 +57,7 @@ func messages(result draft.Result) string {
 type routes struct {
 	table    *route.Table
 	written  []route.Route
+	isStrict bool
 	resolves bool // ask also applies the rules for a new path, and gives 404 for all that does not reach the service "app"
 }
 
@@ -77,7 +78,7 @@ func load(t *testing.T, result draft.Result) *routes {
 			r.Allow, r.Deny, r.BasicAuth.File, r.ForwardAuth.URL, r.RateLimit.Requests = nil, nil, "", "", 1
 		}
 	}
-	return &routes{table: route.NewTable(counting, nil), written: loaded.Runtime.Routes}
+	return &routes{table: route.NewTable(counting, nil), written: loaded.Runtime.Routes, isStrict: loaded.Runtime.Proxy.StrictRequests}
 }
 
 // counter is gate.Checks for routes that have only rate limits.
@@ -106,6 +107,9 @@ func (all *routes) ask(request string) string {
 	var q http1.Request
 	if err := q.Parse([]byte(method + " " + path + " HTTP/1.1\r\nHost: " + host + "\r\n" + strings.ReplaceAll(headers, "|", "\r\n") + "\r\n")); err != nil {
 		return err.Error()
+	}
+	if all.isStrict && route.HasOddCharacter(q.Path) {
+		return "400"
 	}
 	site := all.table.For(&q, strings.HasPrefix(target, "https:"))
 	site.AllowWaiting()

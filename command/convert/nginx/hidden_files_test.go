@@ -13,14 +13,10 @@ func TestConvert_aRewriteThatIsLeftOutStillHidesFiles(t *testing.T) {
 		"if (!-f $request_filename) { rewrite ^/x /a last; } rewrite ^/old/(?<!x) /new/ last;",
 		"if ($uri ~ (?<!x)old) { " + rewrite + " }",
 	} {
-		for others, want := range map[string]string{
-			"":                                  "404",
-			`location ~ \.css$ { expires 1h; }`: "404",
-			"location / { try_files $uri @app; } location @app { " + toApp + " }": "app",
-		} {
+		for _, others := range []string{"", `location ~ \.css$ { expires 1h; }`, "location / { try_files $uri @app; } location @app { " + toApp + " }"} {
 			routes := load(t, mustConvert(t, "server { root /r; "+lines+others+" }"))
-			if got := routes.ask("/old/a.css"); got != want {
-				t.Errorf("%s %s: a hidden file gets %s, want %s", lines, others, got, want)
+			if got := routes.ask("/old/a.css"); got != "403" {
+				t.Errorf("%s %s: a hidden file gets %s", lines, others, got)
 			}
 			if got := routes.ask("/a.css"); got != "/r" {
 				t.Errorf("%s %s: another file gets %s", lines, others, got)

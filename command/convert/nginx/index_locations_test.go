@@ -43,8 +43,8 @@ func TestConvert_givesOnlyAFewDirectoriesARouteForTheirIndex(t *testing.T) {
 	for n := 1; n <= 9; n++ {
 		createFile(t, root, fmt.Sprintf("news%d/index.html", n))
 		result := mustConvert(t, "server { root "+root+`; location ~ /news\d+/.*\.html$ { return 302 /moved; } }`)
-		isTranslated := messages(result) == "" && load(t, result).ask(fmt.Sprintf("/news%d/", n)) == "302 /moved"
-		if isTranslated != (n <= 8) || !isTranslated && !strings.Contains(messages(result), "the index of /news") {
+		hasRoute := strings.Contains(string(result.Text), fmt.Sprintf(`"/news%d/"`, n))
+		if want := map[bool]string{true: "count as missing", false: "the index of /news"}[n <= 8]; hasRoute != (n <= 8) || !strings.Contains(messages(result), want) {
 			t.Errorf("with %d directories: %s\n%s", n, messages(result), result.Text)
 		}
 	}
@@ -102,7 +102,7 @@ func TestConvert_reportsAFileThatNginxPrefersToAnIndex(t *testing.T) {
 	}
 }
 
-func TestConvert_sendsAnIndexFromAnotherRootOnlyIfTheFirstHasIt(t *testing.T) {
+func TestConvert_reportsAnIndexThatNginxSendsFromAnotherRoot(t *testing.T) {
 	t.Parallel()
 	for _, roots := range [][]string{{"found"}, {"sent"}, {"found", "sent"}} {
 		dir := t.TempDir()
@@ -110,8 +110,7 @@ func TestConvert_sendsAnIndexFromAnotherRootOnlyIfTheFirstHasIt(t *testing.T) {
 			createFile(t, dir, root+"/a/index.html")
 		}
 		result := mustConvert(t, "server { root "+dir+"/sent; location = /a/ { root "+dir+"/found; } }")
-		isSent := load(t, result).ask("/a/") == dir+"/sent"
-		if isSent != (roots[0] == "found") || messages(result) != "" {
+		if load(t, result).ask("/a/") != dir+"/found" || !strings.Contains(messages(result), "index.html is sent as a file of this location") {
 			t.Errorf("with an index in %s: %s\n%s", roots, messages(result), result.Text)
 		}
 	}
@@ -124,7 +123,7 @@ func TestConvert_reportsWhatTheDiskCannotRuleOut(t *testing.T) {
 	createFile(t, dir, "other/a/b/index.html")
 	for lines, want := range map[string]string{
 		`rewrite ^/e(/.*)$ /a/$1 last;`: "nginx redirects to the new path",
-		"location = /a/b/ { root " + dir + "/other; } location = /a/b/index.html { internal; }":  "requests may be rejected",
+		"location = /a/b/ { root " + dir + "/other; } location = /a/b/index.html { internal; }":  "is internal",
 		"location = /a/b/ { try_files /c $uri/ =404; } location = /a/b/index.html { internal; }": "is internal",
 		`location ~ ^/a(.*) { alias ` + dir + `/other; try_files $1 $uri/ =404; }`:               "$uri/ is left out",
 	} {

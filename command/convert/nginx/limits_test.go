@@ -47,8 +47,8 @@ func TestConvert_namesWhatItCannotRead(t *testing.T) {
 		{`server { if ($arg_a !~* "a\\") { return 403; } }`, "or in a backslash"},
 		{"map $host $a {\n ~*(a 1; } server {}", "site.conf:2: the regular expression is not valid"},
 		{"server { return soon; }", "no status"},
-		{"server {\n" + repeat(site.MaxPatterns+1, `location ~ a%d { return 404; }`) + "}", "more than 1000 regular expressions"},
-		{"server {\n" + repeat(site.MaxZones+1, `location = /%d {}`) + "}", "more than 20000 locations"},
+		{"server {\n" + repeat(1001, `location ~ a%d { return 404; }`) + "}", "more than 1000 regular expressions"},
+		{"server {\n" + repeat(20_001, `location = /%d {}`) + "}", "more than 20000 locations"},
 		{"server { location / {\n" + repeat(40, `if ($http_a%d) { set $a "${a}1"; }`) + "} }", "too many combinations"},
 	} {
 		if _, err := convert("site.conf", c.text); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -87,8 +87,8 @@ func TestConvert_namesAnUntranslatableRewriteOnce(t *testing.T) {
 	const n = 20
 	result := mustConvert(t, "server { root /r;\n"+repeat(n, `rewrite ^/a%d/(?<!x)(.*) /b%[1]d/$1 last; location /b%[1]d/ { deny all; }`)+
 		repeat(n, `rewrite ^/c%d/(?<!x)(.*) /d%[1]d/$1 last; location /d%[1]d/ { root /o%[1]d; }`)+"}")
-	for _, text := range []string{string(result.Text), messages(result)} {
-		if denied, leftOut := strings.Count(text, "requests are denied"), strings.Count(text, "is left out"); denied != n || leftOut != n {
+	for _, text := range []string{string(result.Text), messages(result)} { // a rewrite that is left out denies the files that it hides
+		if denied, leftOut := strings.Count(text, "requests are denied"), strings.Count(text, "is left out"); denied != 2*n || leftOut != n {
 			t.Errorf("%d are denied, and %d left out:\n%s", denied, leftOut, text)
 		}
 	}

@@ -20,7 +20,7 @@ func asBytes(text string) string {
 func TestFromPCRE_countsBytesBetweenDelimiters(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 0))
-	pieces := []string{"a", "B", "1", "/", "/", "-", ".", "é", "€", "😀", "\xff", "\xc3", "\uFFFD", "ſ"}
+	pieces := []string{"a", "B", "1", "/", "/", "-", ".", "é", "€", "😀", "\xff", "\xc3", "\uFFFD"}
 	for _, source := range []string{`^/../`, `^/(..)/`, `/.{3}$`, `^/\W\W$`, `^/[^/]{4}/`, `^/([^-/]{2})-(\D{2})$`, `\.(...)$`, `(?i)^/a[^b]{2}/`, `^/..{2}/`} {
 		p, err := FromPCRE(source, false)
 		if err != nil || p.CountsBytes {

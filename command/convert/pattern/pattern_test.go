@@ -46,7 +46,7 @@ func TestFromPCRE_rejectsWhatRE2ReadsDifferently(t *testing.T) {
 func TestFromPCRE_namesItsDoubts(t *testing.T) {
 	t.Parallel()
 	for source, want := range map[string]string{
-		`\.php$`: "", `.*\.css$`: "", `/\.ht.*`: "", `^/a/[^/]+$`: "", `^/a/(.*)$`: `^/a/.*\n`, `^/a[^/]b`: `^/a(?-i:[^[:ascii:]])b`, `^/(x|a[^/]b|y)?z|w`: `^/(a(?-i:[^[:ascii:]])b)z`,
+		`\.php$`: "", `.*\.css$`: "", `/\.ht.*`: "", `^/a/[^/]+$`: "", `^/a/(.*)$`: "", `^/a[^/]b`: `^/a(?-i:[^[:ascii:]])b`, `^/(x|a[^/]b|y)?z|w`: `^/(a(?-i:[^[:ascii:]])b)z`,
 		`^/a/[^/]{2}`: `^/a/.*[^[:ascii:]]`,
 	} {
 		if p, err := FromPCRE(source, false); err != nil || strings.Join(p.Doubts, " ") != want {

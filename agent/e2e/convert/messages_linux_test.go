@@ -58,7 +58,7 @@ func subjectsOf(message string) []string {
 }
 
 // aboutSiblings matches a message that is only for the paths that continue a prefix, such as "/appx" for "/app".
-var aboutSiblings = regexp.MustCompile(`a path such as (.*)x (?:gets 404|may get another response), where nginx takes it`)
+var aboutSiblings = regexp.MustCompile(`a path such as (.*)x gets 404, where nginx takes it`)
 
 // mentions reports whether one of some messages may be about a path. One about a location that the path cannot reach is not.
 func (e *exchange) mentions(messages []string) bool {

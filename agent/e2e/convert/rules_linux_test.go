@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 // exchange is a request with both answers.
@@ -39,7 +38,6 @@ type exchange struct {
 	passesReturns    bool     // nginx's 404 is known to come from no return
 	passesInternal   bool     // its 404 does not come from internal
 	runsForbidden    bool     // Rondel has run a script under another name, and nginx runs it under none
-	isBroken         bool     // nginx closes the connection because of a control character, and not by a guard
 	needsPassword    bool     // Rondel rejects the request without the password that it has
 	redirectsAnySize bool     // the converter has said that redirect_https does not keep a location's limit for bodies
 	hasDoubts        bool     // the converter has said that expressions read odd paths differently
@@ -101,23 +99,11 @@ func hasDotName(name string) bool {
 func oddSpellings(e *exchange) {
 	sent, _, _ := strings.Cut(cmp.Or(e.target, e.uri), "?")
 	hasDots := strings.Contains(sent+"/", "/../") || strings.Contains(sent+"/", "/./")
-	hasControl := strings.ContainsFunc(e.path, unicode.IsControl)
-	deliversNothing := e.rondel["upstream"] == "" && (e.rondel["file"] == "" || e.rondel.isError()) // an error may have a page
+	isTooOdd := strings.ContainsFunc(e.path, func(r rune) bool { return r < ' ' || r == 0x7F || r == '\u017F' || r == '\u212A' }) // for strict_requests
+	deliversNothing := e.rondel["upstream"] == "" && (e.rondel["file"] == "" || e.rondel.isError())                               // an error may have a page
 	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.Contains(e.path, ";")) && deliversNothing)
-	// nginx puts a capture into the request line as it is, where a line break ends that.
-	e.excuseIf(hasControl && (e.rondel["status"] == "400" || e.nginx["status"] == "444" && !e.guarded))
-	line, rest, isCut := strings.Cut(e.rondel["location"], "\n")
-	isDecodedTwice := strings.Contains(e.path, "%") && decoded(line) == e.nginx["location"] // as below
-	if isCut && (readAsURL(line) == e.nginx["location"] || isDecodedTwice) {                // and into Location
-		e.ignore("location")
-		if rest == "" { // there it makes an empty line, after which no header counts
-			maps.DeleteFunc(e.rondel, func(name, _ string) bool { return strings.HasPrefix(name, "header ") && e.nginx[name] == "" })
-		}
-	}
-	if before, after, isCut := strings.Cut(e.rondel["location"], "\n "); isCut && before+" "+after == e.nginx["location"] { // before a space, clients read it as a folded line
-		e.ignore("location")
-	}
-	if strings.TrimRight(e.rondel["location"], " \t") == e.nginx["location"] && strings.TrimRight(e.path, " \t") != e.path { // and they drop a final space or tab
+	e.excuseIf(isTooOdd && e.rondel["status"] == "400")
+	if strings.TrimRight(e.rondel["location"], " ") == e.nginx["location"] && strings.HasSuffix(e.path, " ") { // nginx does not escape it, and clients drop it
 		e.ignore("location")
 	}
 	e.excuseIf(isOdd(e.path) && e.hasDoubts && (e.rondel.isError() || !e.guarded))
@@ -241,15 +227,6 @@ func spellingsOfAnIndex(e *exchange) {
 	}
 	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)
 	e.excuseIf(!e.guarded && (findsMore || redirectsFirst))
-}
-
-// readAsURL returns a location as clients read it: without a final space or tab, and with "/a/" for "/a/.".
-func readAsURL(location string) string {
-	location = strings.TrimRight(location, " \t")
-	if strings.HasSuffix(location, "/.") {
-		return strings.TrimSuffix(location, ".")
-	}
-	return location
 }
 
 // directoriesMayBeMissing lets Rondel treat a directory as missing if it has no index, or one that is denied or never sent.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/rondel-project/rondel/internal/agents"
 )
@@ -162,26 +161,11 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
-		if err := errors.Join(t.askWhyClosed(main, list), t.askWhyDenied(main, list), t.askWhyMissing(main, list), t.askWithoutInternal(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
+		if err := errors.Join(t.askWhyDenied(main, list), t.askWhyMissing(main, list), t.askWithoutInternal(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
 			return nil, err
 		}
 	}
 	return exchanges, nil
-}
-
-// askWhyClosed finds the requests with a control character whose connections nginx closes even if no guard does.
-func (t *trial) askWhyClosed(main string, exchanges []*exchange) error {
-	closed := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool {
-		return e.nginx["status"] != "444" || !strings.ContainsFunc(e.path, unicode.IsControl)
-	})
-	if len(closed) == 0 || t.client.isRated {
-		return nil
-	}
-	return t.withChangedSite(main, "return 444", "return 403", func() {
-		for _, e := range closed {
-			e.isBroken = t.client.send(e.request)["status"] == "444"
-		}
-	})
 }
 
 // askWhyDenied finds the requests whose 403 is for a directory, where no earlier stage shows that. The directory may exist from the

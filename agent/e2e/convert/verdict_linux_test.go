@@ -128,7 +128,7 @@ func (e *exchange) isGuarded() bool {
 	if e.isDisguised {
 		status = "403"
 	}
-	if !e.nginx.isError() && !e.isDisguised || e.nginx["body"] == notAScript || e.nginx["body"] == noScript || e.lacksIndex || e.isBroken || e.isForPage {
+	if !e.nginx.isError() && !e.isDisguised || e.nginx["body"] == notAScript || e.nginx["body"] == noScript || e.lacksIndex || e.isForPage {
 		return false
 	}
 	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {

@@ -97,18 +97,20 @@ func TestDirectories_getTheIndexOfAnotherLocation(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	for _, site := range []string{
-		`location = /docs/ { root /srv/other; expires 1h; }`,
-		`location = /docs/ { } location / { alias /srv/other/; expires 1h; }`,
-		`location = /docs/ { } location /docs/ { alias /srv/other/; }`,
-		`location = /docs/ { alias /srv/other/; }`,
-		`location = /docs/ { ` + login + ` } location / { root /srv/other; add_header X-Frame-Options DENY; }`,
-		`location = /docs/ { root /srv/other; } location / { try_files $uri @app; } location @app { proxy_pass ` + application1 + `; }`,
 		`location /docs/ { try_files $uri /index.html; expires 1h; } location / { try_files $uri @app; } location @app { proxy_pass ` + application1 + `; }`,
 	} {
 		if r := compareWithPaths(t, site, "/docs", "/docs/", "/docs/index.html", "/docs/a.txt"); r.Verdict != same || len(r.Messages) > 0 {
 			t.Errorf("%s\n%s", r, r.Output)
 		}
 	}
+	wantMessage(t, "index.html", []string{
+		`location = /docs/ { root /srv/other; expires 1h; }`,
+		`location = /docs/ { } location / { alias /srv/other/; expires 1h; }`,
+		`location = /docs/ { } location /docs/ { alias /srv/other/; }`,
+		`location = /docs/ { alias /srv/other/; }`,
+		`location = /docs/ { ` + login + ` } location / { root /srv/other; add_header X-Frame-Options DENY; }`,
+		`location = /docs/ { root /srv/other; } location / { try_files $uri @app; } location @app { proxy_pass ` + application1 + `; }`,
+	}, "/docs", "/docs/", "/docs/index.html", "/docs/a.txt")
 }
 
 func TestDirectories_runNoIndexThatOnlyAnotherRootHas(t *testing.T) {

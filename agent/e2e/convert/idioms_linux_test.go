@@ -19,6 +19,18 @@ func compareWithPaths(t *testing.T, site string, paths ...string) result {
 	return compare(t, trial{Site: []byte("server { listen 80; root /srv/shop; " + site + " }"), Probes: probes})
 }
 
+// wantMessage compares sites that may differ. The converter has to say so, in a message with this text.
+func wantMessage(t *testing.T, text string, sites []string, paths ...string) {
+	t.Helper()
+	needtest.Namespaces(t)
+	for _, site := range sites {
+		r := compareWithPaths(t, strings.ReplaceAll(site, "PHP", runPHP), paths...)
+		if r.Verdict != same && r.Verdict != reported || !strings.Contains(strings.Join(r.Messages, "\n"), text) {
+			t.Errorf("%s: want %q, got %s\n%s", site, text, r, r.Output)
+		}
+	}
+}
+
 func TestIdioms_anyTextIsJoinedWithAPrefix(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
@@ -226,31 +238,25 @@ func TestIdioms_aCandidateIsSentOrRunAsItsLocationSays(t *testing.T) {
 	}
 }
 
-func TestIdioms_scriptsRunIfNoPatternSetsThemApart(t *testing.T) {
+func TestIdioms_scriptsThatNoPatternSetsApartRunOnlyWithoutAFallback(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	for _, rest := range []string{"", "try_files $uri /index.php;"} {
 		site := "if (-f $request_filename) { break; }\nlocation = /index.php { " + runPHP + " }\nlocation ~ ^/update.php { " + rest + runPHP + " }"
 		r := compareWithPaths(t, site, "/update.php", "/update.php.txt")
 		losesScript := slices.ContainsFunc(r.Examples, func(e string) bool { return strings.Contains(e, `SCRIPT_FILENAME "/srv/shop/update.php"`) })
-		if r.Verdict > reported || losesScript {
+		if r.Verdict > reported || losesScript && rest == "" || slices.Contains(r.Denied, "/update.php") != (rest != "") {
 			t.Errorf("%s\n%s", r, r.Output)
 		}
 	}
 }
 
-func TestIdioms_otherPathsKeepTheirScripts(t *testing.T) {
+func TestIdioms_otherCandidatesBesideScriptsAreDenied(t *testing.T) {
 	t.Parallel()
-	needtest.Namespaces(t)
-	for _, location := range []string{"/ { try_files $uri $uri.php =404; ", `~ ^/(\w+)/ { try_files $uri /$1/index.php; `} {
-		r := compareWithPaths(t, "location "+location+runPHP+" }", "/a/b", "/a/b.php", "/a/index.php")
-		losesPage := func(e string) bool {
-			return strings.Contains(e, "nginx:  200") && !strings.Contains(strings.Fields(e)[1], ".php")
-		}
-		if r.Verdict > reported || slices.ContainsFunc(r.Examples, losesPage) {
-			t.Errorf("%s\n%s", r, r.Output)
-		}
-	}
+	wantMessage(t, "requests are denied", []string{
+		"location / { try_files $uri $uri.php =404; PHP }",
+		`location ~ ^/(\w+)/ { try_files $uri /$1/index.php; PHP }`,
+	}, "/a/b", "/a/b.php", "/a/index.php")
 }
 
 func TestIdioms_aReplacedStatusIsReported(t *testing.T) {
@@ -288,6 +294,25 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	for _, site := range []string{
+		"location /app/ { if (!-e $request_filename) { return 404; } PHP }",
+		"location /app/ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }",
+		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =403; PHP }`,
+		`location / { try_files $uri /index.php$uri; } location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =404; PHP }`,
+		`location ~ \.php { fastcgi_split_path_info ^(.+\.php)(/.+)$; try_files $fastcgi_script_name =403; PHP }`,
+		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; set $s $fastcgi_script_name; try_files $s =403; PHP }`,
+		`location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }`,
+		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
+	} {
+		r := compareWithPaths(t, strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
+		if r.Verdict != same {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
+func TestIdioms_aFallbackThatRejectsPathInfoIsDenied(t *testing.T) {
+	t.Parallel()
+	wantMessage(t, "requests are denied", []string{
 		`location ~ [^/]\.php(/|$) { try_files $uri =403; PHP }`,
 		`error_page 404 = @none; location @none { return 404; } location ~ [^/]\.php(/|$) { try_files $uri =404; PHP }`,
 		`location ~ ^/app/.+\.php$ { try_files $uri =403; PHP } location ~ \.php(/|$) { PHP }`,
@@ -297,29 +322,16 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		`error_page 502 /50x.html; location ~ \.php$ { try_files $uri =403; PHP }`,
 		"location /app/ { try_files $uri $uri/ =403; PHP }",
 		"location /app/ { " + login + " try_files $uri =403; PHP }",
-		"location /app/ { if (!-e $request_filename) { return 404; } PHP }",
 		"location /app/ { try_files $uri.php =403; PHP }",
-		"location /app/ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }",
 		`location ~ \.php { try_files ${uri} =403; PHP }`,
 		`location ~ \.php { try_files $fastcgi_script_name =403; PHP }`,
-		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =403; PHP }`,
 		`location / { try_files $uri /index.php$uri; } location ~ \.php { try_files $uri =403; PHP }`,
-		`location / { try_files $uri /index.php$uri; } location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =404; PHP }`,
-		`location ~ \.php { fastcgi_split_path_info ^(.+\.php)(/.+)$; try_files $fastcgi_script_name =403; PHP }`,
-		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; set $s $fastcgi_script_name; try_files $s =403; PHP }`,
 		`location /app/ { rewrite ^ /admin.php$uri last; } location ~ ^/admin\.php { ` + login + " try_files $uri /index.php?$args; PHP } location = /index.php { PHP }",
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri =403; PHP }`,
-		`location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }`,
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri /index.php =403; PHP }`,
 		"index index.php; location /app/ { if (!-f $request_filename) { return 404; } PHP }",
-		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
 		`location / { rewrite ^/(.*)$ /index.php/$1 last; } location ~ \.php { if (!-f $request_filename) { return 403; } PHP }`,
-	} {
-		r := compareWithPaths(t, strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
-		if r.Verdict != same {
-			t.Errorf("%s\n%s\n%s", site, r, r.Output)
-		}
-	}
+	}, "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
 }
 
 func TestIdioms_rulesWithinALocationHoldForANewPath(t *testing.T) {
@@ -339,7 +351,7 @@ func TestIdioms_whatAMissingScriptCostsIsReported(t *testing.T) {
 	needtest.Namespaces(t)
 	for site, message := range map[string]string{
 		"error_page 403 = @in; location @in { return 302 /in; } location /app/ { try_files $uri =403; PHP }":             "404 instead of 302",
-		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                  "instead of the error page",
+		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                  "requests are denied",
 		"location /app/ { try_files $uri $uri/ =403; fastcgi_index index.php; PHP }":                                     "its fastcgi_index",
 		"location /app/ { try_files $uri $uri/ /index.php; fastcgi_index index.php; PHP } location = /index.php { PHP }": "its fastcgi_index",
 	} {
@@ -503,9 +515,11 @@ func TestIdioms_aCutPrefixOpensNoOtherWayToAScript(t *testing.T) {
 	t.Parallel()
 	const rule = "\nlocation /api/ab { deny all; }"
 	wantVerdicts(t, map[string]verdict{
-		`location /api { rewrite ^/api(.*)\.html$ $1.php break; ` + runPHP + " }" + rule:                        same,
 		`location ~ ^/api(.*\.php)$ { ` + runPHP + "\nfastcgi_param SCRIPT_FILENAME $document_root$1; }" + rule: reported,
-		`location ~ ^/api/(.*\.php)$ { try_files $1 =404; ` + runPHP + " }":                                     same,
+	}, "/api/ab.html", "/apiab.html", "/api/cd.html", "/ab.php", "/cd.php", "/api/cd.php")
+	wantMessage(t, "requests are denied", []string{
+		`location /api { rewrite ^/api(.*)\.html$ $1.php break; ` + runPHP + " }" + rule,
+		`location ~ ^/api/(.*\.php)$ { try_files $1 =404; ` + runPHP + " }",
 	}, "/api/ab.html", "/apiab.html", "/api/cd.html", "/ab.php", "/cd.php", "/api/cd.php")
 }
 
@@ -536,9 +550,9 @@ func TestIdioms_aNegatedTestFillsTheCaptures(t *testing.T) {
 	t.Parallel()
 	const page = "\nreturn 301 /moved/$1; }"
 	wantVerdicts(t, map[string]verdict{
-		`location ~ ^/a/(.*)$ { if ($request_method !~ ^(GET|HEAD)$) { return 405; }` + page: reported,
-		`location ~ ^/a/(.*)$ { if ($uri !~ (b)) { return 403; }` + page:                     reported,
-		`if ($request_method !~ ^(GET|HEAD)$) { return 405; } location ~ ^/a/(.+)$ {` + page: same,
+		`location ~ ^/a/(.*)$ { if ($request_method !~ ^(GET|HEAD)$) { return 405; }` + page:  reported,
+		`location ~ ^/a/(.*)$ { if ($uri !~ (b)) { return 403; }` + page:                      reported,
+		`if ($request_method !~ ^(GET|HEAD)$) { return 405; } location ~ ^/a/(\w+)$ {` + page: same,
 	}, "/a/b", "/a/c")
 }
 

@@ -47,11 +47,12 @@ func TestIdleScripts_areNotRunByTheLocationOfTheirPathInfo(t *testing.T) {
 	} {
 		for _, location := range []string{
 			`location ~ /api/.*\.php$`, `location ~ \.api\.php$`, `location ~ ^/\w+/[^/]+/api/.*\.php`,
-			`location ~ ^/up/[^/]+\.php$ { } location ~ \.php$`, `location / { proxy_pass ` + application1 + `; } location ~ /api/.*\.php$`,
+			`location ~ ^/up/[^/]+\.php$ { } location ~ \.php$`, `location / { proxy_pass ` + application1 + "; }\n" + `location ~ /api/.*\.php$`,
 		} {
 			site := location + " { " + test + " " + runPHP + " }"
 			r := compareWithPaths(t, site, "/up/a.php", "/up/a.php/api/b.api.php", "/a/b/api/b.api.php")
-			if r.Verdict > reported || slices.Contains(r.Denied, "/a/b/api/b.api.php") {
+			mayBeDenied := strings.HasSuffix(location, `\.php`) && strings.Contains(test, "/page.html") // no pattern tells its scripts from other files
+			if r.Verdict > reported || slices.Contains(r.Denied, "/a/b/api/b.api.php") && !mayBeDenied {
 				t.Errorf("%s: %s\n%s", site, r, r.Output)
 			}
 		}
@@ -92,25 +93,32 @@ func TestIdleScripts_otherRequestsKeepTheirAnswers(t *testing.T) {
 	needtest.Namespaces(t)
 	const old = `location ~ ^/old/.*\.php$ `
 	for lines, target := range map[string]string{
-		old + `{ try_files /none /index.php?$args; }`:                                                  "/old/index.php",
-		old + `{ proxy_pass ` + application2 + `; }`:                                                   "/old/",
-		`location ~ (^|/)\. { return 301 /; }`:                                                         "/old/",
-		`location ~ (^|/)up/.*\.(php|js)$ { return 301 /; }`:                                           "/old/",
-		`location ~ \bld/.+\.\w+$ { return 301 /; }`:                                                   "/old/",
-		old + `{ return 301 /; }`:                                                                      "/old/caf%C3%A9.php?a=b.php/c",
-		old + `{ proxy_pass ` + application1 + `; }`:                                                   "/old/%7Eme/a.php",
-		old + `{ rewrite ^/old/(.*\.php)$ /new/$1 last; }`:                                             "/old/a.php",
-		old + `{ rewrite ^ /old/index.php break; ` + runPHP + " }":                                     "/old/",
-		`location ~ ^/old/(.*)\.php$ { try_files /pages/$1.html =404; }`:                               "/old/a.php",
-		`rewrite ^/v\d+/(.*)$ /$1; location ^~ /old/ { proxy_pass ` + application1 + "; }":             "/old/index.php",
-		`rewrite ^/blog/(.*)\.php$ /p/$1 permanent; rewrite ^/p/(.*)$ /blog/$1.php last;`:              "/p/post",
-		old + `{ return 301 /; } location /p/ { rewrite ^/p/(.*)$ /old/$1.php break; ` + runPHP + " }": "/p/post",
+		old + `{ try_files /none /index.php?$args; }`:                                      "/old/index.php",
+		old + `{ proxy_pass ` + application2 + `; }`:                                       "/old/",
+		`location ~ (^|/)\. { return 301 /; }`:                                             "/old/",
+		`location ~ (^|/)up/.*\.(php|js)$ { return 301 /; }`:                               "/old/",
+		`location ~ \bld/.+\.\w+$ { return 301 /; }`:                                       "/old/",
+		old + `{ return 301 /; }`:                                                          "/old/caf%C3%A9.php?a=b.php/c",
+		old + `{ proxy_pass ` + application1 + `; }`:                                       "/old/%7Eme/a.php",
+		old + `{ rewrite ^ /old/index.php break; ` + runPHP + " }":                         "/old/",
+		`location ~ ^/old/(.*)\.php$ { try_files /pages/$1.html =404; }`:                   "/old/a.php",
+		`rewrite ^/v\d+/(.*)$ /$1; location ^~ /old/ { proxy_pass ` + application1 + "; }": "/old/index.php",
 	} {
 		r := compareWithPaths(t, withIndexScripts+lines+toScripts, target, "/old/index.php", "/old/post.php", "/blog/post.php")
 		if r.Verdict > reported || slices.Contains(r.Denied, target) {
 			t.Errorf("%s: %s is denied: %s\n%s", lines, target, r, r.Output)
 		}
 	}
+}
+
+func TestIdleScripts_aRewriteToAnyScriptIsDenied(t *testing.T) {
+	t.Parallel()
+	const old = withIndexScripts + `location ~ ^/old/.*\.php$ `
+	wantMessage(t, "the one at the client's own path", []string{
+		old + `{ rewrite ^/old/(.*\.php)$ /new/$1 last; }` + toScripts,
+		withIndexScripts + `rewrite ^/blog/(.*)\.php$ /p/$1 permanent; rewrite ^/p/(.*)$ /blog/$1.php last;` + toScripts,
+		old + `{ return 301 /; } location /p/ { rewrite ^/p/(.*)$ /old/$1.php break; ` + runPHP + " }" + toScripts,
+	}, "/p/post", "/old/a.php", "/old/index.php", "/old/post.php", "/blog/post.php")
 }
 
 func TestIdleScripts_needNoDenialIfNoRouteRunsThem(t *testing.T) {
@@ -129,7 +137,7 @@ func TestIdleScripts_aMovedApplicationHasNone(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	r := compareWithPaths(t, withIndexScripts+`rewrite ^/en/(.*)$ /$1;`+toScripts, "/en/", "/en/a.php", "/en/index.php/a")
-	if r.Verdict > reported || strings.Contains(r.Output, "status = 403") {
+	if r.Verdict > reported || strings.Contains(r.Output, "nginx does not run them here") {
 		t.Errorf("%s\n%s", r, r.Output)
 	}
 }

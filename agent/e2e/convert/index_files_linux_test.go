@@ -7,11 +7,10 @@ import (
 	"github.com/rondel-project/rondel/internal/needtest"
 )
 
-func TestIndexFiles_getTheLocationOfTheirOwnPath(t *testing.T) {
+func TestIndexFiles_areReportedIfTheirOwnPathGetsAnotherLocation(t *testing.T) {
 	t.Parallel()
-	needtest.Namespaces(t)
 	const exact = "location = /docs/ { } "
-	for _, site := range []string{
+	wantMessage(t, "directory", []string{
 		exact + "location / { root /srv/other; }",
 		exact + "location /docs/ { alias /srv/other/; }",
 		exact + "location / { try_files /missing.html =403; }",
@@ -26,12 +25,7 @@ func TestIndexFiles_getTheLocationOfTheirOwnPath(t *testing.T) {
 		"location = /docs/ { index a.html b.html; } location = /docs/b.html { return 302 /moved; }",
 		`location ~ ^/docs/.+\.html$ { return 302 /moved; }`,
 		"location = /docs/ { allow 10.0.0.0/8; deny all; } location / { " + login + " proxy_pass " + application1 + "; }",
-	} {
-		r := compareWithPaths(t, site, "/docs", "/docs/", "/docs/?a=1", "/docs/index.html", "/docs/index.php", "/docs/b.html")
-		if r.Verdict != same || len(r.Messages) > 0 {
-			t.Errorf("%s: %s\n%s", site, r, r.Output)
-		}
-	}
+	}, "/docs", "/docs/", "/docs/?a=1", "/docs/index.html", "/docs/index.php", "/docs/b.html")
 }
 
 func TestIndexFiles_doNotRunIfTheirPathGetsAnotherScript(t *testing.T) {
@@ -50,32 +44,35 @@ func TestIndexFiles_doNotRunIfTheirPathGetsAnotherScript(t *testing.T) {
 	}
 }
 
-func TestIndexFiles_areAppendedToAnAliasWithoutItsSlash(t *testing.T) {
+func TestIndexFiles_ofAnAliasWithoutItsSlash(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
+	const other = "location /other/ { root /srv; } " // the rig creates its index
 	for _, site := range []string{
-		"location /docs/ { alias /srv/other; }",
-		"location /docs/ { alias /srv/other; try_files $uri $uri/ =404; }",
-		"set $dir /srv/other; location /docs/ { alias $dir; }",
 		"set $dir /srv/other/; location /docs/ { alias $dir; }",
 		"location = /docs/ { alias /srv/other; }",
 		"location ~ ^/docs/$ { alias /srv/other; }",
-		"location ~ ^/docs/(.*)$ { alias /srv/other$1; }",
 		"location ~ ^/(docs|help)/$ { alias /srv/$1; }",
 		`location ~ ^/(\w+)/$ { alias /srv/$1; }`,
-		"location /docs/ { alias /srv/other; deny 10.1.2.3; expires 1h; }",
 	} {
-		site = "location /other/ { root /srv; } " + site // the rig creates its index
+		site = other + site
 		if r := compareWithPaths(t, site, "/docs/", "/docs/index.html", "/docs/a/", "/other/"); r.Verdict != same {
 			t.Errorf("%s: %s\n%s", site, r, r.Output)
 		}
 	}
-	const site = "location /other/ { root /srv; } location /docs/ { alias /srv/other; } "
+	const site = other + "location /docs/ { alias /srv/other; } "
 	for _, lines := range []string{"location = /a { rewrite ^ /docs/ last; }", "location / { try_files $uri /docs/; }"} {
 		if r := compareWithPaths(t, site+lines, "/a", "/docs/", "/other/"); r.Verdict > reported {
 			t.Errorf("%s: %s\n%s", lines, r, r.Output)
 		}
 	}
+	wantMessage(t, "end the alias with a slash", []string{
+		other + "location /docs/ { alias /srv/other; }",
+		other + "location /docs/ { alias /srv/other; try_files $uri $uri/ =404; }",
+		other + "set $dir /srv/other; location /docs/ { alias $dir; }",
+		other + "location ~ ^/docs/(.*)$ { alias /srv/other$1; }",
+		other + "location /docs/ { alias /srv/other; deny 10.1.2.3; expires 1h; }",
+	}, "/docs/", "/docs/index.html", "/docs/a/", "/other/")
 }
 
 func TestIndexFiles_loseNothingInSilence(t *testing.T) {

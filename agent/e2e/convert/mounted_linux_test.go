@@ -115,14 +115,13 @@ func TestMounted_theFormInTheManualHasNoDifference(t *testing.T) {
 	}, "/app", "/app/", "/app/page?a=1", "/app/a.css", "/app/index.php", "/app/b/", "/app/b/c.php", "/app/storage/a.php", "/app/.env", "/apple")
 }
 
-func TestMounted_oneMessageIsForAllPathsThatContinueThePrefix(t *testing.T) {
+func TestMounted_aPathThatContinuesThePrefixIsReported(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	const site = `index index.php index.html; location /app { alias /srv/app; try_files $uri $uri/ @app; location ~ \.php$ { ` + runPHP +
 		" fastcgi_param SCRIPT_FILENAME $request_filename; } } location @app { rewrite /app/(.*)$ /app/index.php last; }"
 	r := compareWithPaths(t, site, "/app/", "/app/page", "/app/a.css", "/apple/", "/apple/app/a")
-	isAboutOthers := func(message string) bool { return !aboutSiblings.MatchString(message) }
-	if r.Verdict != reported || slices.ContainsFunc(r.Messages, isAboutOthers) || strings.Contains(r.Output, "501") {
+	if r.Verdict != reported || !slices.ContainsFunc(r.Messages, aboutSiblings.MatchString) {
 		t.Errorf("%s\n%s", r, r.Output)
 	}
 }

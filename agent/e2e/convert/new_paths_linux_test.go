@@ -10,16 +10,16 @@ import (
 
 const toScripts = ` location ~ \.php$ { ` + runPHP + " }"
 
-func TestNewPaths_aCachedPageIsACandidate(t *testing.T) {
+func TestNewPaths_aCachedPageIsReported(t *testing.T) {
 	t.Parallel()
 	const (
 		pages = "if (-f $request_filename/index.html) { rewrite (.*) $1/index.html break; } if (-f $request_filename.html) { rewrite (.*) $1.html break; } "
 		rails = "location / { if (-f $request_filename) { break; } " + pages + "if (!-f $request_filename) { proxy_pass " + application1 + "; break; } }"
 	)
 	wantVerdicts(t, map[string]verdict{
-		rails: same,
-		rails + " location = /secret.html { deny all; }":                                                            same,
-		rails + ` location ~ \.html$ { expires 1h; }`:                                                               same,
+		rails: reported,
+		rails + "\nlocation = /secret.html { deny all; }":                                                           reported,
+		rails + "\n" + `location ~ \.html$ { expires 1h; }`:                                                         reported,
 		"location / { " + pages + "proxy_pass " + application1 + "; }":                                              reported,
 		"location / { if (-f $request_filename/index.html) { rewrite ^ /other.html break; } try_files $uri =404; }": reported,
 	}, "/", "/a", "/a/")
@@ -74,7 +74,7 @@ func TestNewPaths_anUploadedScriptDoesNotRun(t *testing.T) {
 		"location ~ ^/u[a-z]/(.*)$ { try_files /store/$1 /make/$1.php; }",
 	} {
 		r := compareWithPaths(t, "index index.php; "+location+toScripts, "/up/", "/up/index.php", "/up/a.txt", "/up/a.php", "/up/a.php/b")
-		if r.Verdict > reported || !strings.Contains(r.Output, "/make") {
+		if r.Verdict > reported || !strings.Contains(r.Output, "/make") && !strings.Contains(r.Output, "would also run uploaded ones") {
 			t.Errorf("%s: %s\n%s", location, r, r.Output)
 		}
 	}
@@ -105,10 +105,12 @@ func TestNewPaths_aDirectoryAfterALookaheadIsNoGuard(t *testing.T) {
 func TestNewPaths_anAddedExtensionMayFollowAScript(t *testing.T) {
 	t.Parallel()
 	wantVerdicts(t, map[string]verdict{
-		"location / { rewrite ^ $uri.php last; }" + toScripts:                                                   same,
-		"location / { if ($request_method = POST) { rewrite ^ $uri.php last; } }" + toScripts:                   same,
 		"if ($arg_a) { set $b 1; } if ($b) { return 204; } location / { try_files $uri $uri.php; }" + toScripts: same,
-		"location / { try_files $uri.php =403; " + runPHP + " }":                                                same,
+	}, "/index", "/index.php/info", "/index.php/")
+	wantMessage(t, "requests are denied", []string{
+		"location / { rewrite ^ $uri.php last; }" + toScripts,
+		"location / { if ($request_method = POST) { rewrite ^ $uri.php last; } }" + toScripts,
+		"location / { try_files $uri.php =403; " + runPHP + " }",
 	}, "/index", "/index.php/info", "/index.php/")
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
-	"github.com/rondel-project/rondel/command/convert/nginx/site"
 )
 
 func repeat(n int, format string) string {

@@ -35,9 +35,13 @@ func (r Ring) IsCurrent() bool {
 // Leader implements httpapi.Ring.
 func (r Ring) Leader() string { return r.leaderName() }
 
-// Missing implements httpapi.Ring. It adds up what the members report.
+// Missing implements httpapi.Ring. It adds up what the members report. Reports arrive seconds after the table, so
+// they do not count while the table has all copies and a leader would remove a replica that falls behind.
 func (r Ring) Missing() (out []api.MissingCopies) {
 	t, records := r.Table(), r.catalog.Snapshot()
+	if t.HasAllCopies() && r.leaderName() != "" {
+		return nil
+	}
 	for _, reporter := range r.Roster.Members() {
 		record, _ := records.Member(reporter.ID)
 		if !reporter.IsPresent() {

@@ -90,7 +90,11 @@ func TestMissingCopies_ofADeadMember(t *testing.T) {
 		}
 		c.Restart("m3", true)
 		c.WaitHealthy(time.Minute)
-		awaitMissing(t, c, "all is well again", "", 0)
+		for _, m := range c.Members() {
+			if missing := m.Ring().Missing; len(missing) > 0 {
+				t.Errorf("the cluster is healthy, and %s reports missing copies: %v", m.Name, missing)
+			}
+		}
 		responses("when it is back", 0)
 	})
 }

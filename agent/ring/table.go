@@ -395,6 +395,12 @@ func (t *Table) Replicas() int {
 // HoldsCopies reports whether the member holds sessions, or would if it had not failed.
 func (m *Member) HoldsCopies() bool { return !m.Witness && !m.Drain && m.State != Leaving }
 
+// HasAllCopies reports whether every slot has as many members in sync as it should.
+func (t *Table) HasAllCopies() bool {
+	replicas := t.Replicas()
+	return !slices.ContainsFunc(t.Slots[:], func(s SlotState) bool { return len(s.InSync) <= replicas })
+}
+
 // Missing returns the members whose copies h lacks: as many as there are fewer in sync than
 // there should be, in the order in which members are chosen to hold h.
 func (t *Table) Missing(h Slot) (out []member.Number) {

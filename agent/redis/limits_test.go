@@ -118,7 +118,7 @@ func TestConn_password(t *testing.T) {
 		sign := func(r token.Role) string { return token.New(r, time.Now().Add(time.Hour)).Sign(secret.Known()) }
 		c := dial(t, addr)
 		c.send(encode("GET", "a") + encode("AUTH", "x") + encode("AUTH", "default", sign(token.Read)))
-		c.want("-NOAUTH Authentication required.\r\n-WRONGPASS ")
+		c.want("-NOAUTH Authentication required.\r\n-WRONGPASS the password must be redis.password")
 		c.in.ReadString('\n')
 		c.want("-WRONGPASS the token's role is read")
 		c.in.ReadString('\n')

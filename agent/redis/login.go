@@ -143,7 +143,7 @@ func (c *Conn) whyWrong(t token.Login, err error) string {
 	case !c.needsPassword:
 		hint = "; on this address none is needed"
 	}
-	return "the password must be a token with the role service (rondel token create -role=service)" + hint + ": " + err.Error()
+	return "the password must be redis.password, if the agent has one, or a token with the role service (rondel token create -role=service)" + hint + ": " + err.Error()
 }
 
 // loggedIn lifts the limits of a client without a password. The logout calls end.

@@ -127,7 +127,7 @@ func TestInFront_visitorChoosesNoForwardingHeader(t *testing.T) {
 			}
 			front := regexp.MustCompile(`10\.0\.0\.1\d:80`).ReplaceAllString(front, agent)
 			front = strings.NewReplacer("inter 1s", "inter 1m", "connect 2s", "connect 1m").Replace(front) // for a busy machine
-			balancer := startHAProxy(t, strings.Replace(front, "9100", other.URL[strings.LastIndexByte(other.URL, ':')+1:], 1))
+			balancer := startHAProxy(t, strings.Replace(front, "8704", other.URL[strings.LastIndexByte(other.URL, ':')+1:], 1))
 			for addr, chain := range map[string]string{balancer: "127.0.0.1, 127.0.0.5", agent: "127.0.0.1"} {
 				for path, want := range map[string][2]string{
 					"/":          {"Got-X-Forwarded-For", chain},

@@ -36,7 +36,7 @@ func prometheus(t *testing.T, cluster agents.Cluster) (address string) {
 	}
 	list, _ := json.Marshal(targets)
 	for name, change := range map[string]*strings.Replacer{
-		"prometheus.yml": strings.NewReplacer("10s", "1s", `["10.0.0.11:9100", "10.0.0.12:9100", "10.0.0.13:9100"]`,
+		"prometheus.yml": strings.NewReplacer("10s", "1s", `["10.0.0.11:8704", "10.0.0.12:8704", "10.0.0.13:8704"]`,
 			string(list)+"\n    metrics_path: /v1/agent/metrics\n    params: { format: [prometheus] }"),
 		"alerts.yml": strings.NewReplacer("for: 30s", "for: 1s", "for: 10s", "for: 1s"),
 	} {

@@ -12,14 +12,6 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 )
 
-// hasStricterRules reports whether a location may reject a request that has passed these guards.
-func hasStricterRules(r request.Request, l *site.Scope, passed draft.Guards) bool {
-	r.Scope = l
-	own := accessOf(r)
-	isRejection := func(st *site.Step) bool { return site.MayReject([]*site.Directive{st.Directive}) }
-	return own.lost != nil || own.closed || !passed.Include(own.Guards) || l.Limit != nil || l != r.Server.Scope && slices.ContainsFunc(l.Script.Steps, isRejection)
-}
-
 // access says who may have a scope's answer.
 type access struct {
 	draft.Guards
@@ -28,8 +20,7 @@ type access struct {
 }
 
 func lostAccess(d *site.Directive, reason string) access {
-	n := site.DenialNote(d, reason)
-	return access{lost: &n}
+	return access{lost: new(site.DenialNote(d, reason))}
 }
 
 // accessOf returns the address rules and logins in force.
@@ -66,7 +57,7 @@ func accessOf(r request.Request) (g access) {
 			return access{closed: true}
 		}
 		g.Allow, g.Deny = rules.Lists()
-	case g.Login.File != "" && g.Login.URL != "":
+	case g.Login.File != "" && g.Login.URL != "": // Needed by: location / { satisfy any; auth_basic a; auth_basic_user_file /u; auth_request /b; } location = /b { proxy_pass http://app; }
 		return lostAccess(satisfy, "a route with two logins needs both: let the login server also accept the password")
 	case rules.Open && rules.Deny == nil:
 		g.Login = draft.Login{}
@@ -76,13 +67,24 @@ func accessOf(r request.Request) (g access) {
 	return g
 }
 
+// hasStricterRules reports whether a location may reject a request that has passed these guards.
+func hasStricterRules(r request.Request, l *site.Scope, passed draft.Guards) bool {
+	r.Scope = l
+	own := accessOf(r)
+	hasOtherGuards := own.lost != nil || own.closed || !passed.Include(own.Guards)
+	return hasOtherGuards || l.Limit != nil || l != r.Server.Scope && slices.ContainsFunc(l.Script.Steps, mayReject)
+}
+
+func mayReject(st *site.Step) bool { return site.MayReject([]*site.Directive{st.Directive}) }
+
 // authRequest adds the URL that auth_request asks and its headers to a login, or returns why forward_auth would ask something else.
 func authRequest(r request.Request, login *draft.Login) (reason string) {
 	const byHand = ": write forward_auth by hand"
 	path := r.Scope.Last("auth_request").Arg(0)
 	l, regexes := r.Server.Descend(path, true)
 	last := lastOfSubrequest(l)
-	if strings.ContainsAny(path, "$?") || slices.ContainsFunc(regexes, func(l *site.Scope) bool { return l.Regex.Matches(path) }) || len(l.Path) > len(path) || !onlyForwards(last) {
+	takesPath := func(l *site.Scope) bool { return l.Regex.Matches(path) }
+	if strings.ContainsAny(path, "$?") || slices.ContainsFunc(regexes, takesPath) || len(l.Path) > len(path) || !onlyForwards(last) {
 		return "forward_auth needs a location with a path and nothing but proxy_pass" + byHand
 	}
 	// The server's own if and rewrite also run for the subrequest, which has another path and no query.
@@ -98,11 +100,11 @@ func authRequest(r request.Request, login *draft.Login) (reason string) {
 		return nil
 	}
 	for _, a := range runSteps(r, r.Server.Script.General, arrive) {
-		if !passed[draft.Key(a.When)] {
+		if !passed[draft.Key(a.When)] { // Needed by: if ($args = "") { return 403; } location / { auth_request /b; } location = /b { proxy_pass http://app; }
 			return "the server's own if or rewrite answers this subrequest" + byHand
 		}
 	}
-	if l.MaxBody().IsBelow(r.MaxBody) {
+	if l.MaxBody().IsBelow(r.MaxBody) { // Needed by: location / { client_max_body_size 2m; auth_request /b; } location = /b { proxy_pass http://app; }
 		r.Conv.Log.Report(l.Directive, "a request with a body above "+string(l.MaxBody())+" passes, where nginx fails with 500: raise client_max_body_size in this location, or lower request_body in the routes with the login")
 	}
 	scheme, address, uri := cutURL(last.Handler.Arg(0))
@@ -125,7 +127,7 @@ func authRequest(r request.Request, login *draft.Login) (reason string) {
 		switch {
 		case reason != "":
 			return reason
-		case sub.URI != r.URI || i > 0 && headers != login.Headers:
+		case sub.URI != r.URI || i > 0 && headers != login.Headers: // Needed by: rewrite ^/b$ /c; location / { auth_request /b; } location = /b { proxy_pass http://app; }
 			return "the server's own if or rewrite changes this subrequest" + byHand
 		}
 		login.Headers = headers
@@ -134,6 +136,7 @@ func authRequest(r request.Request, login *draft.Login) (reason string) {
 }
 
 // lastOfSubrequest returns the named location that "try_files /dev/null @name" hands all requests of a location to, or else the location itself.
+// Needed by: location / { auth_request /b; } location = /b { try_files /dev/null @b; } location @b { proxy_pass http://app; }
 func lastOfSubrequest(l *site.Scope) *site.Scope {
 	tries := l.Own["try_files"]
 	isRootDirectory := l.Last("root").Arg(0) == "/" // there, nginx finds the candidate

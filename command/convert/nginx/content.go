@@ -20,7 +20,7 @@ func answerContent(r request.Request) []answer.Answer {
 	return condition.ByMaps(r, nil, slices.Concat(earlier, headers), guardedContent)
 }
 
-func guardedContent(r request.Request) []answer.Answer {
+func guardedContent(r request.Request) (answers []answer.Answer) {
 	if r.Conv.Steps += 20; r.Conv.IsSpent(r.Scope.Directive) { // an answer is that much more work than a condition
 		return nil
 	}
@@ -39,9 +39,8 @@ func guardedContent(r request.Request) []answer.Answer {
 	if len(guards.Allow)+len(guards.Deny) > 0 {
 		r.Passed.Allow, r.Passed.Deny = guards.Allow, guards.Deny
 	}
-	answers := answer.RefuseWithoutSlash(r, guards)
-	if answers != nil {
-		return answers
+	if refusals := answer.RefuseWithoutSlash(r, guards); refusals != nil {
+		return refusals
 	}
 	skipsTryFiles := false
 	switch handler := r.Scope.HandlerInForce(); {
@@ -86,7 +85,7 @@ func tryFiles(r request.Request, guards draft.Guards, serve func(request.Request
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.HasPrefix(name, "@") })
 	}
 	if l := r.Scope.Alias(); l != nil && l.Regex == nil && strings.Contains(last, "$") {
-		if strings.HasPrefix(last, "$uri") || strings.HasPrefix(last, "$request_uri") {
+		if strings.HasPrefix(last, "$uri") || strings.HasPrefix(last, "$request_uri") { // Needed by: location /a/ { alias /b/; try_files $uri $uri.html; }
 			r = r.With(site.Note(d, "the fallback keeps "+l.Path+", which nginx removes because of the alias: write "+l.Path+" before it, and convert again"))
 		}
 		r = r.With(checkShortenedFallback(d, l, last)...)
@@ -97,13 +96,11 @@ func tryFiles(r request.Request, guards draft.Guards, serve func(request.Request
 		serve = serveFiles // nothing is found, but the fallback still gets this location's rules
 	}
 	first := serve(r, guards, names)
-	if first.Status != 0 || r.OnlyFiles {
+	isAlwaysFound := first.Service == "" && request.FindsAliasDirectory(r, names) && request.IsDirectory(first.Dir)
+	if first.Status != 0 || r.OnlyFiles || isAlwaysFound { // nginx never gets to the fallback
 		return []answer.Answer{first}
 	}
-	if first.Service == "" && request.FindsAliasDirectory(r, names) && request.IsDirectory(first.Dir) { // nginx never gets to the fallback
-		return []answer.Answer{first}
-	}
-	if names != nil && first.RunsOtherScript {
+	if names != nil && first.RunsOtherScript { // Needed by: location = /b { try_files /on =403; fastcgi_param SCRIPT_FILENAME /r/a.php; fastcgi_pass php:9000; }
 		const reason = "a route cannot test a file and then run another script: remove try_files, or run the script that it finds"
 		if r.Scope.LeadsToRules(r.Scope.LinesOfFileTest()) {
 			return []answer.Answer{answer.Deny(r, d, reason)}
@@ -111,7 +108,8 @@ func tryFiles(r request.Request, guards draft.Guards, serve func(request.Request
 		first.Notes = append(first.Notes, site.Note(d, "the script also runs if no candidate exists, because "+reason))
 		return []answer.Answer{first}
 	}
-	isInInternal := r.Scope.Last("internal") != nil && r.Scope.Alias() == nil && !tmpl.IsFixed(r.URI) && r.URI != tmpl.Path && !r.IsIndex
+	hasVaryingNewPath := !tmpl.IsFixed(r.URI) && r.URI != tmpl.Path && !r.IsIndex
+	isInInternal := hasVaryingNewPath && r.Scope.Last("internal") != nil && r.Scope.Alias() == nil
 	if first.Service == "" && (tmpl.IsFixed(r.URI) || r.Broken) || strings.HasPrefix(r.URI, tmpl.Path+".") || isInInternal {
 		first = checkTarget(r, first)
 	}
@@ -139,6 +137,7 @@ func tryFiles(r request.Request, guards draft.Guards, serve func(request.Request
 	if otherwise == nil {
 		return []answer.Answer{first}
 	}
+	// Needed by: location / { try_files $uri @a; } location @a { rewrite ^ /b.html last; }
 	if tmpl.IsFixed(r.URI) && otherwise[0].EndsCycle { // the fallback leads to itself, by way of a named location
 		return []answer.Answer{answer.CheckLastFallback(d, first)}
 	}
@@ -150,6 +149,7 @@ func tryFiles(r request.Request, guards draft.Guards, serve func(request.Request
 
 // checkShortenedFallback points out a fallback such as "/app/index.php?$args" in "location /app". Its author means the script
 // in the alias, but nginx removes the prefix from a fallback that has a variable.
+// Needed by: location /a { alias /b; try_files $uri /a/index.html?$args; }
 func checkShortenedFallback(d *site.Directive, l *site.Scope, last string) []draft.Note {
 	rest, isShortened := strings.CutPrefix(last, l.Path)
 	if !isShortened || l.Path == "/" || strings.HasPrefix(rest, l.Path) {

@@ -9,9 +9,6 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// maxRules limits the routes of one zone.
-const maxRules = 1200
-
 // converter follows the requests for each host and zone, and collects their rules.
 type converter struct {
 	site     *site.Site
@@ -33,7 +30,6 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 	return draft.Write(&c.result)
 }
 
-// newConverter reads a file.
 func newConverter(file *nginxconf.Config) (*converter, error) {
 	patterns, log := &pattern.Comparer{}, &site.Log{}
 	read := site.Read(file, patterns, log)

@@ -15,16 +15,16 @@
 //
 // This package has only what leads back to the choice of a location, with a file for each phase of nginx:
 //
-//	hosts.go, zones.go                 the requests that are followed
-//	rewrite.go, if.go                  set, rewrite, return and if
-//	find_location.go                   the choice of a location, and internal redirects
-//	access.go                          address rules and logins
-//	content.go                         try_files, and the choice of a handler
-//	files.go, index.go                 files, and the index of a directory
-//	fastcgi.go, proxy.go               scripts and upstreams
-//	error_page.go                      errors
-//	new_paths.go, bypass.go            the rules for a path that a rewrite or a fallback has made
-//	lost_jumps.go                      the rewrites and fallbacks that no route can apply
+//	hosts.go, zones.go    the requests that are followed
+//	rewrite.go            set, rewrite, return and if
+//	find_location.go      the choice of a location, and internal redirects
+//	access.go             address rules and logins
+//	content.go            try_files, and the choice of a handler
+//	files.go, index.go    files, and the index of a directory
+//	fastcgi.go, proxy.go  scripts and upstreams
+//	error_page.go         errors
+//	new_paths.go          the rules for a path that a rewrite or a fallback has made
+//	lost_jumps.go         the rewrites, fallbacks and locations that no route can apply
 //
 // A fault that only a generated file shows gets a denial or a message. A new translation needs a published file.
 package nginx

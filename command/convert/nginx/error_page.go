@@ -13,6 +13,8 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 )
 
+const keepsStatus = "the client gets the error itself, with its status"
+
 // answerError answers with an error, or with what its error_page makes of it.
 func answerError(r request.Request, status int) []answer.Answer {
 	a := answer.Respond(r, status)
@@ -41,14 +43,16 @@ func answerError(r request.Request, status int) []answer.Answer {
 	return []answer.Answer{a}
 }
 
-// addErrorPage gives a route the page for one of its own errors.
+// addErrorPage gives a route the page for one of its own errors. A route has one error_page. With "{status}" in it, that
+// stands for all files of a directory that are named like 404.html.
 func addErrorPage(r request.Request, a *answer.Answer, status int) {
 	d := r.Scope.ErrorPage(status)
 	if d == nil || r.InErrorPage {
 		return
 	}
 	target, newStatus := site.PageOf(d)
-	if newStatus != "" && newStatus != "="+strconv.Itoa(status) && (newStatus != "=404" || status != 403) || site.IsURL(target) {
+	changesStatus := newStatus != "" && newStatus != "="+strconv.Itoa(status)
+	if changesStatus && (newStatus != "=404" || status != 403) || site.IsURL(target) {
 		a.Notes = append(a.Notes, site.Note(d, keepsStatus))
 		return
 	}
@@ -62,16 +66,14 @@ func addErrorPage(r request.Request, a *answer.Answer, status int) {
 		a.ErrorPage = file
 	case strings.HasPrefix(name, strconv.Itoa(status)+"."), newStatus == "=404" && strings.HasPrefix(name, "404."):
 		a.AddStatusPages(r, d, dir+"{status}"+name[3:])
-	case len(pages) > 0 && pages[len(pages)-1].Status == status && pages[len(pages)-1].From == r.Server.Scope:
+	case len(pages) > 0 && pages[len(pages)-1].Status == status && pages[len(pages)-1].From == r.Server.Scope: // Needed by: error_page 404 /a.html; return 404;
 		a.Notes = append(a.Notes, site.Remark(d, "the page is left out, because nginx rejects its own request for the page too: move the server's if or return into a location"))
-	case name == "index.html":
+	case name == "index.html": // Needed by: error_page 404 /index.html;
 		a.Notes = append(a.Notes, site.Note(d, "a missing file gets a line of text instead of this page; files.fallback would send the page with 200"))
 	default:
 		a.Notes = append(a.Notes, site.Remark(d, "the page is left out, because it is not a plain file that is named by its status, such as 404.html: the errors that Rondel makes itself get a line of text, and the application's stay"))
 	}
 }
-
-const keepsStatus = "the client gets the error itself, with its status"
 
 // pageAnswers returns the answers for the request that nginx makes for an error page.
 func pageAnswers(r request.Request, d *site.Directive) []answer.Answer {
@@ -87,6 +89,7 @@ func pageAnswers(r request.Request, d *site.Directive) []answer.Answer {
 }
 
 // checkErrorPages reports the error pages that would change the status of errors which only Rondel or the application can see.
+// Needed by: error_page 405 =200 $uri;
 func checkErrorPages(r request.Request, a *answer.Answer, module string) {
 	var statuses []string
 	if a.Login.File+a.Login.URL != "" {
@@ -104,7 +107,7 @@ func checkErrorPages(r request.Request, a *answer.Answer, module string) {
 	for _, d := range r.Scope.All("error_page") {
 		target, newStatus := site.PageOf(d)
 		switch concerned := intercepts || slices.ContainsFunc(d.Args, func(arg string) bool { return slices.Contains(statuses, arg) }); {
-		case slices.Contains(d.Args, "497") && r.Listener.TLS:
+		case slices.Contains(d.Args, "497") && r.Listener.TLS: // Needed by: listen 443 ssl; error_page 497 https://a.test/;
 			a.Notes = append(a.Notes, site.Note(d, "plain HTTP at the port of HTTPS gets an error"))
 		case concerned && (newStatus != "" && newStatus != "=404" || site.IsURL(target)):
 			a.Notes = append(a.Notes, site.Note(d, keepsStatus))
@@ -121,8 +124,6 @@ func checkErrorPages(r request.Request, a *answer.Answer, module string) {
 		a.Notes = append(a.Notes, answer.CheckPage(r, d, 403, pageAnswers(r, d))...)
 	}
 }
-
-// A route has one error_page. With "{status}" in it, it stands for all files of a directory that are named like 404.html.
 
 // addRejectionPages gives a route the pages for the requests that its limit and its guards reject.
 func addRejectionPages(r request.Request, a *answer.Answer) {

@@ -24,7 +24,8 @@ func serveFiles(r request.Request, guards draft.Guards, names []string) answer.A
 		answer.AddHeaders(r, &a)
 		return a
 	}
-	if _, hasCaptures := r.Variables["1"]; l != nil && l != r.Scope.Location() && !hasCaptures && tmpl.Numbered.MatchString(l.Last("root").Arg(0)) {
+	inheritsAlias := l != nil && l != r.Scope.Location()
+	if _, hasCaptures := r.Variables["1"]; inheritsAlias && !hasCaptures && tmpl.Numbered.MatchString(l.Last("root").Arg(0)) { // Needed by: location ~ ^/a/(.*) { alias /b/$1; location ~ \.jpg$ { } }
 		r = r.With(site.Note(l.Last("root"), "the alias has lost its capture in a location within this one, so nginx finds no file there, and Rondel may find an index: give that location its own alias"))
 	}
 	type file struct{ name, uri, path string }
@@ -42,6 +43,7 @@ func serveFiles(r request.Request, guards draft.Guards, names []string) answer.A
 		} else if l == nil || l.Regex == nil { // there, nginx does not go on in the directory that it has found
 			list = append(list, file{name, f.uri + "/", f.path + "/"})
 		} else {
+			// Needed by: location ~ ^/a/(.*) { alias /b/$1; try_files $uri/ =404; }
 			n := site.Note(r.Scope.Own["try_files"][0], name+" is left out: nginx appends the whole path to this alias, where it rarely finds a directory: remove the candidate")
 			n.Minor = !tmpl.IsFixed(r.Root()) || !slices.ContainsFunc(r.Conv.DirectoriesIn(path.Clean(r.Root())), l.Regex.Matches)
 			r = r.With(n)
@@ -55,11 +57,13 @@ func serveFiles(r request.Request, guards draft.Guards, names []string) answer.A
 	for _, f := range list {
 		known := r.Settled(f.uri)
 		isForFile := !strings.HasSuffix(cmp.Or(f.name, f.uri), "/") // nginx looks for a directory only if the argument, as written, ends in a slash
-		if f.uri == r.URI+"/" && tmpl.IsFixed(f.uri+f.path) && !r.IsIndex && !strings.HasSuffix(r.URI, "/") && request.IsDirectory(f.path) {
+		addsSlash := f.uri == r.URI+"/" && !strings.HasSuffix(r.URI, "/") && !r.IsIndex
+		hasOwnVariable := strings.Contains(f.name, "$") && f.name != "$uri"
+		if addsSlash && tmpl.IsFixed(f.uri+f.path) && request.IsDirectory(f.path) { // Needed by: root /usr; rewrite ^/a$ /share last;
 			a.Notes = append(a.Notes, site.Note(r.Cause, "the new path names a directory, so nginx redirects to "+f.uri+", and Rondel does not: write that slash, or a redirect"))
 		}
 		switch {
-		case !tmpl.IsOfPath(f.path) && names != nil && tmpl.IsOfPath(r.Root()) && tmpl.IsOfPath(r.URI) && strings.Contains(f.name, "$") && f.name != "$uri":
+		case !tmpl.IsOfPath(f.path) && hasOwnVariable && tmpl.IsOfPath(r.Root()) && tmpl.IsOfPath(r.URI): // Needed by: try_files /$cookie_a$uri $uri =404;
 			d := r.Scope.Own["try_files"][0]
 			a.Notes = append(a.Notes, site.Note(d, "the candidate "+f.name+" is left out: "+r.Site.Lacks(d, f.path)))
 		case !tmpl.IsOfPath(f.path):
@@ -74,16 +78,16 @@ func serveFiles(r request.Request, guards draft.Guards, names []string) answer.A
 		case f.uri == tmpl.Path+"/" && !tmpl.IsFixed(f.path), request.MayBeDirectory(r, f.uri), request.IsDirectory(r.Settled(f.path)):
 			a = addDirectory(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
 			switch {
-			case r.URI == tmpl.Path+"/" && !r.IsIndex:
+			case r.URI == tmpl.Path+"/" && !r.IsIndex: // Needed by: location / { rewrite [^/]$ $uri/ break; }
 				a.Notes = append(a.Notes, site.Note(r.Cause, "a directory gets a redirect to its final slash, which nginx adds without one: let this line redirect too"))
-			case !strings.Contains(f.name, "$") && len(f.name) > 1 && r.Scope.Alias() == nil && !r.IsIndex:
+			case !strings.Contains(f.name, "$") && len(f.name) > 1 && r.Scope.Alias() == nil && !r.IsIndex: // Needed by: root /usr; try_files $uri /share/ =404;
 				a.Notes = append(a.Notes, site.Note(r.Scope.Own["try_files"][0], "the index of "+f.name+" is sent, where nginx redirects there: name the index file in the candidate"))
-			case r.URI == tmpl.Path && r.Query != tmpl.Query && r.Cause.Name == "set" && !r.IsIndex:
+			case r.URI == tmpl.Path && r.Query != tmpl.Query && r.Cause.Name == "set" && !r.IsIndex: // Needed by: set $args a=1;
 				a.Notes = append(a.Notes, site.Note(r.Cause, "the new query is lost where a directory is redirected to its final slash: remove the line if only files are sent here"))
 			case tmpl.IsFixed(f.uri), r.IsIndex, tmpl.JoinFile(f.uri, "") == tmpl.Path+"/":
 			case names == nil, tmpl.JoinFile(f.uri, "") == r.URI+"/":
 				a.Notes = append(a.Notes, request.CheckDirectoryAtNewPath(r)...)
-			case r.Scope.Alias() == nil:
+			case r.Scope.Alias() == nil: // Needed by: try_files /old$uri/ =404;
 				a.Notes = append(a.Notes, site.Note(r.Scope.Own["try_files"][0], "Rondel adds a missing final slash to the request's path, but nginx redirects to "+f.name+": name the index file in the candidate"))
 			}
 		}
@@ -126,10 +130,12 @@ func checkCandidate(r request.Request, a answer.Answer, uri string) []draft.Note
 }
 
 // rulesForCandidate returns the line of another location that may reject a candidate, or 0. found has the answers for its path.
+// Needed by: location / { try_files $uri.html =404; } location = /a.html { deny all; }
 func rulesForCandidate(r request.Request, a answer.Answer, found []answer.Answer) int {
 	paths := r.Paths()
 	for _, l := range slices.Concat(r.Server.Locations, r.Server.Regexes) { // "$uri.html" may be what one of them protects
-		if strings.HasPrefix(r.URI, tmpl.Path+".") && (l.Exact && paths.Matches(l.Path) || l.Regex != nil && r.Patterns.Covers(paths, l.Regex)) && l != r.Scope.Location() && hasStricterRules(r, l, a.Guards) {
+		isNamed := strings.HasPrefix(r.URI, tmpl.Path+".") && (l.Exact && paths.Matches(l.Path) || l.Regex != nil && r.Patterns.Covers(paths, l.Regex))
+		if isNamed && l != r.Scope.Location() && hasStricterRules(r, l, a.Guards) {
 			return l.Directive.Line
 		}
 	}

@@ -16,7 +16,13 @@ import (
 // maxHops is how often nginx gives a request a new location.
 const maxHops = 10
 
-// locate chooses the location for a request's present path.
+// serveRequest answers a request from its beginning, which an internal redirect goes back to.
+func serveRequest(r request.Request) []answer.Answer {
+	r.Scope = r.Server.Scope
+	return runSteps(r, request.StepsFor(&r.Server.Script, r), locate)
+}
+
+// locate chooses the location for a request's current path.
 func locate(r request.Request) []answer.Answer {
 	if r.Hops++; r.Hops > maxHops {
 		return answer.EndCycle(r)
@@ -39,7 +45,7 @@ func locate(r request.Request) []answer.Answer {
 			}
 			mayMatch := l.Exact && paths.Matches(l.Path) || !l.Exact && len(l.Path) > len(lead) && r.Patterns.Overlap(paths, r.Patterns.Prefix(l.Path)) ||
 				l.AddsSlash() && paths.Matches(strings.TrimSuffix(l.Path, "/"))
-			if mayMatch && liesInOtherZone(l, lead) {
+			if mayMatch && (l.IsZone() || l.ZoneBelow(lead) != nil) { // the choices for the new path lack it
 				r = bypassingGuardsIn(request.WithBypass(r, l), l)
 			}
 		}
@@ -50,8 +56,29 @@ func locate(r request.Request) []answer.Answer {
 	return append(answer.OriginDenials(r.Origins), answer.HideFiles(r, r.Server.Hidden, answers)...)
 }
 
-// liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead.
-func liesInOtherZone(l *site.Scope, lead string) bool { return l.IsZone() || l.ZoneBelow(lead) != nil }
+// followEnding finds the clients' paths that an added ending leads into another location, as "/" leads "/admin" into "/admin/".
+// Each gets a zone of its own. If it cannot have one, the returned request bypasses that location.
+// Needed by: location / { rewrite [^/]$ $uri/ last; } location /admin/ { deny all; }
+func followEnding(r request.Request) request.Request {
+	s, ending := r.Server, strings.TrimPrefix(r.URI, tmpl.Path)
+	if ending == "" || r.IsIndex { // addIndex and checkCandidate deal with those
+		return r
+	}
+	for _, l := range s.Locations {
+		for cut := max(len(r.Zone), len(l.Path)-len(ending)); cut < len(l.Path) && !r.Conv.IsSpent(l.Directive); cut++ {
+			own, added := l.Path[:cut], l.Path[cut:]
+			leadsThere := added == ending || !l.Exact && strings.HasPrefix(ending, added)
+			switch {
+			case !leadsThere, !strings.HasPrefix(own, r.Zone), !r.Pattern.Matches(own), r.Found.HasZone(own):
+			case site.IsPlain(own):
+				r.Found.AddExactZone(own)
+			default:
+				r = bypassingGuardsIn(request.WithBypass(r, l), l)
+			}
+		}
+	}
+	return r
+}
 
 // addSlash redirects a request to a location whose final slash it lacks.
 func addSlash(r request.Request, l *site.Scope) []answer.Answer {
@@ -113,9 +140,9 @@ func tryFirst(r request.Request, choices []request.Choice) (answers []answer.Ans
 					r = request.WithBypass(r, l)
 				}
 			case !r.Patterns.Overlap(first.Patterns...): // no request gets the location
-			case r.Site.MustNotBeLeftOut(l):
+			case r.Site.MustNotBeLeftOut(l): // Needed by: location ~ /a\b { location ~ /b\b { deny all; } }
 				return []answer.Answer{answer.DenyUnjoined(unsure, first, p)}
-			default:
+			default: // Needed by: location ~ /a\b { location ~ /b\b { expires 1h; } }
 				r = r.With(site.Note(l.Directive, "the location is left out: its pattern cannot be joined with that of the one around it: write one for both by hand"))
 				return denyJumpsOf(unsure, l)
 			}
@@ -126,7 +153,6 @@ func tryFirst(r request.Request, choices []request.Choice) (answers []answer.Ans
 	return answers, r, goesOn
 }
 
-// enterLocation gives a request a location.
 func enterLocation(r request.Request, l *site.Scope) []answer.Answer {
 	answers := runLocation(r, l)
 	for i, a := range answers {
@@ -175,7 +201,7 @@ func runLocation(r request.Request, l *site.Scope) []answer.Answer {
 	if _, isForPage := r.Variables["request_method"]; isForPage && slices.Contains(methods, "GET") { // nginx fetches an error page by GET
 		return run(r)
 	} else if isForPage {
-		if slices.Contains(methods, "HEAD") {
+		if slices.Contains(methods, "HEAD") { // Needed by: error_page 404 = /a.html; location / { limit_except HEAD { deny all; } }
 			r = r.With(site.Note(l.Limit.Directive, "HEAD is rejected too where an error page leads here, although nginx keeps that method: allow GET as well"))
 		}
 		return limited(r)
@@ -194,12 +220,6 @@ func refuseInternal(r request.Request) []answer.Answer {
 	return answers
 }
 
-// serveRequest answers a request from its beginning, which an internal redirect goes back to.
-func serveRequest(r request.Request) []answer.Answer {
-	r.Scope = r.Server.Scope
-	return runSteps(r, request.StepsFor(&r.Server.Script, r), locate)
-}
-
 // redirectInternally gives a request a named location, or another path and query.
 func redirectInternally(r request.Request, d *site.Directive, target string) []answer.Answer {
 	r = r.WithoutUnread()
@@ -211,6 +231,7 @@ func redirectInternally(r request.Request, d *site.Directive, target string) []a
 		if r.Relocated, r.IsDecoded = true, true; tmpl.IsUnknown(r.URI+r.Query) || strings.Contains(r.URI, tmpl.Query) {
 			return []answer.Answer{answer.Unable(r, d, r.Site.Lacks(d, r.URI+r.Query))}
 		}
+		// Needed by: try_files $uri index.html;
 		if !strings.HasPrefix(r.URI, "/") && tmpl.IsFixed(r.URI) { // nginx appends it to the root without a slash
 			return []answer.Answer{answer.Respond(r.With(site.Remark(d, r.URI+" lacks its first slash, so nginx does not find it either")), 404)}
 		}
@@ -230,26 +251,3 @@ func redirectInternally(r request.Request, d *site.Directive, target string) []a
 }
 
 func upper(words []string) []string { return strings.Fields(strings.ToUpper(strings.Join(words, " "))) }
-
-// followEnding finds the clients' paths that an added ending leads into another location, as "/" leads "/admin" into "/admin/".
-// Each gets a zone of its own. If it cannot have one, the returned request bypasses that location.
-func followEnding(r request.Request) request.Request {
-	s, ending := r.Server, strings.TrimPrefix(r.URI, tmpl.Path)
-	if ending == "" || r.IsIndex { // addIndex and checkCandidate deal with those
-		return r
-	}
-	for _, l := range s.Locations {
-		for cut := max(len(r.Zone), len(l.Path)-len(ending)); cut < len(l.Path) && !r.Conv.IsSpent(l.Directive); cut++ {
-			own, added := l.Path[:cut], l.Path[cut:]
-			leadsThere := added == ending || !l.Exact && strings.HasPrefix(ending, added)
-			switch {
-			case !leadsThere, !strings.HasPrefix(own, r.Zone), !r.Pattern.Matches(own), r.Found.HasZone(own):
-			case site.IsPlain(own):
-				r.Found.AddExactZone(own)
-			default:
-				r = bypassingGuardsIn(request.WithBypass(r, l), l)
-			}
-		}
-	}
-	return r
-}

@@ -14,6 +14,9 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/site"
 )
 
+// maxRules limits the routes of one zone.
+const maxRules = 1200
+
 // side is how a host is answered at one listener.
 type side struct {
 	scheme string
@@ -36,8 +39,8 @@ func (c *converter) addSites(listeners []*site.Listener) {
 			names := wider(host)
 			name := names[slices.IndexFunc(names, func(name string) bool { return servers[name] != nil })]
 			s, one := servers[name], known[servers[name]]
-			anyScheme := len(listeners) > 1 && isAtAll(s, listeners)
-			if name == "" && l.LostNames != nil {
+			anyScheme := len(listeners) > 1 && !slices.ContainsFunc(listeners, func(l *site.Listener) bool { return !slices.Contains(l.Servers, s) })
+			if name == "" && l.LostNames != nil { // Needed by: server { } server { server_name admin.*; deny all; }
 				one = c.sideOf(s, l, host, anyScheme, l.LostNames)
 			} else if one == nil || c.conv.FindingsOf(s).ReadsHost {
 				one = c.sideOf(s, l, host, anyScheme, nil)
@@ -48,7 +51,8 @@ func (c *converter) addSites(listeners []*site.Listener) {
 			}
 		}
 	}
-	if len(listeners) == 2 && !c.site.Proxy.Disabled && listeners[1].Port == "443" && redirectsAll(sides) && !slices.ContainsFunc(listeners[1].Servers, (*site.Server).HasManyHeaders) {
+	hasUsualHTTPS := len(listeners) == 2 && !c.site.Proxy.Disabled && listeners[1].Port == "443"
+	if hasUsualHTTPS && redirectsAll(sides) && !slices.ContainsFunc(listeners[1].Servers, (*site.Server).HasManyHeaders) {
 		c.result.Proxy.RedirectHTTPS = true
 		for host, both := range sides {
 			c.noteLimitOfRedirect(both[0])
@@ -76,68 +80,18 @@ func (c *converter) addSites(listeners []*site.Listener) {
 	c.reportWiderTrust()
 }
 
-func isAtAll(s *site.Server, listeners []*site.Listener) bool {
-	return !slices.ContainsFunc(listeners, func(l *site.Listener) bool { return !slices.Contains(l.Servers, s) })
-}
-
-func (c *converter) addSite(host string, sides map[string][]*side, byKey map[string]*draft.Site) {
-	own := slices.Clone(sides[host])
-	if host != "" {
-		names := wider(host)[1:]
-		parent := sides[names[slices.IndexFunc(names, func(name string) bool { return name == "" || sides[name] != nil })]]
-		own = slices.DeleteFunc(own, func(s *side) bool {
-			return slices.ContainsFunc(parent, func(p *side) bool { return p.scheme == s.scheme && p.key == s.key })
-		})
-	}
-	if len(own) == 0 {
-		return
-	}
-	key := draft.Key(host == "")
-	for _, s := range own {
-		key += s.scheme + s.key
-	}
-	site := byKey[key]
-	if site == nil {
-		site = &draft.Site{Name: siteName(host, own[len(own)-1].server)}
-		switch {
-		case len(own) == 2:
-			site.Zones = combine(own[0].zones, own[1].zones)
-		case len(sides[host]) == 2:
-			site.Zones = copyZones(own[0].zones, own[0].scheme)
-		default:
-			site.Zones = copyZones(own[0].zones, "")
+// wider returns the host itself, then the wildcards that cover it from the longest, and then "" for any host.
+func wider(host string) []string {
+	list := []string{host}
+	for rest, more := strings.TrimPrefix(host, "*."), true; more; {
+		if _, rest, more = strings.Cut(rest, "."); more {
+			list = append(list, "*."+rest)
 		}
-		byKey[key], c.result.Sites = site, append(c.result.Sites, site)
 	}
-	if host != "" {
-		site.Hosts = append(site.Hosts, host)
-	}
+	return append(list, "")
 }
 
-// siteName returns "shop" for "www.shop.example.com".
-func siteName(host string, s *site.Server) string {
-	if host == "" && len(s.Names) > 0 {
-		host = s.Names[0]
-	}
-	name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(host, "*."), "www."), ".")
-	if name == "localhost" || strings.Trim(name, "0123456789") == "" {
-		return ""
-	}
-	return name
-}
-
-// followZones returns the zones of a server, with the request that stands for each, and with its answers.
-func (c *converter) followZones(r request.Request) (zones []*draft.Zone, requests []request.Request, answers [][]answer.Answer) {
-	s := r.Server
-	for zones = c.zonesOf(s); len(answers) < len(zones) && r.Conv.Log.Err == nil; {
-		z := zones[len(answers)]
-		r.Zone, r.Exact, r.Found.OriginDenials = z.Path, z.Exact, 0
-		requests, answers = append(requests, r), append(answers, serveRequest(r))
-		zones, r.Found.NewZones = append(zones, r.Found.NewZones...), nil
-	}
-	return zones, requests, answers
-}
-
+// sideOf follows the requests for a host at one listener, and renders their answers. The names in denied get 403.
 func (c *converter) sideOf(s *site.Server, l *site.Listener, host string, anyScheme bool, denied []site.LostName) *side {
 	r := c.conv.NewRequest(s, l)
 	r.AnyScheme = anyScheme
@@ -149,9 +103,9 @@ func (c *converter) sideOf(s *site.Server, l *site.Listener, host string, anySch
 	if c.conv.Log.Err != nil {
 		return out
 	}
-	render.DenyIdleScripts(c.conv.Patterns, zones, answers)
+	render.DenyIdleScripts(zones, answers)
 	for i, r := range requests {
-		answers[i] = slices.Concat(answer.DenyNames(r, denied), answer.DenyDoubleSlashes(r), render.SeparateScripts(c.conv.Patterns, answers[i]))
+		answers[i] = slices.Concat(answer.DenyNames(r, denied), answer.DenyDoubleSlashes(r), render.SeparateScripts(answers[i]))
 		for j := range answers[i] {
 			addRejectionPages(r, &answers[i][j])
 		}
@@ -177,35 +131,62 @@ func (c *converter) sideOf(s *site.Server, l *site.Listener, host string, anySch
 	return out
 }
 
-// redirectsAll reports whether HTTP does nothing but what redirect_https does.
-func redirectsAll(sides map[string][]*side) bool {
-	for host, both := range sides {
-		for _, z := range both[0].zones {
-			for _, r := range z.Rules {
-				same := r.Location == "https://{host}{target}" || r.Location == "https://"+host+"{target}"
-				if !same || r.Status != 301 && r.Status != 308 || len(r.Response) > 0 {
-					return false
-				}
-			}
+// followZones returns the zones of a server, with the request that stands for each, and with its answers.
+func (c *converter) followZones(r request.Request) (zones []*draft.Zone, requests []request.Request, answers [][]answer.Answer) {
+	s := r.Server
+	for zones = c.zonesOf(s); len(answers) < len(zones) && r.Conv.Log.Err == nil; {
+		z := zones[len(answers)]
+		r.Zone, r.Exact, r.Found.OriginDenials = z.Path, z.Exact, 0
+		requests, answers = append(requests, r), append(answers, serveRequest(r))
+		zones, r.Found.NewZones = append(zones, r.Found.NewZones...), nil
+	}
+	return zones, requests, answers
+}
+
+func (c *converter) addSite(host string, sides map[string][]*side, byKey map[string]*draft.Site) {
+	own := slices.Clone(sides[host])
+	if host != "" {
+		names := wider(host)[1:]
+		parent := sides[names[slices.IndexFunc(names, func(name string) bool { return name == "" || sides[name] != nil })]]
+		own = slices.DeleteFunc(own, func(s *side) bool {
+			return slices.ContainsFunc(parent, func(p *side) bool { return p.scheme == s.scheme && p.key == s.key })
+		})
+	}
+	if len(own) == 0 {
+		return
+	}
+	key := draft.Key(host == "")
+	for _, s := range own {
+		key += s.scheme + s.key
+	}
+	one := byKey[key]
+	if one == nil {
+		one = &draft.Site{Name: siteName(host, own[len(own)-1].server)}
+		switch {
+		case len(own) == 2:
+			one.Zones = combine(own[0].zones, own[1].zones)
+		case len(sides[host]) == 2:
+			one.Zones = copyZones(own[0].zones, own[0].scheme)
+		default:
+			one.Zones = copyZones(own[0].zones, "")
 		}
+		byKey[key], c.result.Sites = one, append(c.result.Sites, one)
 	}
-	return true
+	if host != "" {
+		one.Hosts = append(one.Hosts, host)
+	}
 }
 
-func copyZones(zones []*draft.Zone, scheme string) (copies []*draft.Zone) {
-	for _, z := range zones {
-		copies = append(copies, &draft.Zone{Path: z.Path, Exact: z.Exact, Rules: copyRules(z.Rules, scheme)})
+// siteName returns "shop" for "www.shop.example.com".
+func siteName(host string, s *site.Server) string {
+	if host == "" && len(s.Names) > 0 {
+		host = s.Names[0]
 	}
-	return copies
-}
-
-func copyRules(rules []*draft.Rule, scheme string) (copies []*draft.Rule) {
-	for _, r := range rules {
-		one := *r
-		one.When.Scheme = scheme
-		copies = append(copies, &one)
+	name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(host, "*."), "www."), ".")
+	if name == "localhost" || strings.Trim(name, "0123456789") == "" {
+		return ""
 	}
-	return copies
+	return name
 }
 
 // combine returns the zones for both schemes. A request that no rule of its zone matches goes on to a zone of its own scheme.
@@ -233,7 +214,52 @@ func combine(plain, secure []*draft.Zone) (zones []*draft.Zone) {
 	return append(zones, copyZones(slices.DeleteFunc(slices.Clone(plain), func(z *draft.Zone) bool { return others[draft.Key(z.Path, z.Exact)] == nil }), "http")...)
 }
 
+func copyZones(zones []*draft.Zone, scheme string) (copies []*draft.Zone) {
+	for _, z := range zones {
+		copies = append(copies, &draft.Zone{Path: z.Path, Exact: z.Exact, Rules: copyRules(z.Rules, scheme)})
+	}
+	return copies
+}
+
+func copyRules(rules []*draft.Rule, scheme string) (copies []*draft.Rule) {
+	for _, r := range rules {
+		one := *r
+		one.When.Scheme = scheme
+		copies = append(copies, &one)
+	}
+	return copies
+}
+
+// redirectsAll reports whether HTTP does nothing but what redirect_https does.
+func redirectsAll(sides map[string][]*side) bool {
+	for host, both := range sides {
+		for _, z := range both[0].zones {
+			for _, r := range z.Rules {
+				same := r.Location == "https://{host}{target}" || r.Location == "https://"+host+"{target}"
+				if !same || r.Status != 301 && r.Status != 308 || len(r.Response) > 0 {
+					return false
+				}
+			}
+		}
+	}
+	return true
+}
+
+// noteLimitOfRedirect says that redirect_https has no limit, unlike the routes that it replaces. Keeping those routes would be
+// worse, because a route that is added later would then be open for HTTP.
+func (c *converter) noteLimitOfRedirect(plain *side) {
+	const text = "redirect_https also redirects a request whose body is too large for this location, and the limit for HTTPS then decides"
+	for _, z := range plain.zones {
+		for _, r := range z.Rules {
+			if r.MaxBody != "" {
+				c.conv.Log.Add(draft.Note{Place: r.At, Text: text, Minor: true})
+			}
+		}
+	}
+}
+
 // reportUnreached reports the locations that only an application's X-Accel-Redirect can lead to. Of a directory, it reports only the headers.
+// Needed by: location / { proxy_pass http://app; } location ~ ^/a\d { internal; }
 func (c *converter) reportUnreached() {
 	for _, s := range c.site.Servers {
 		c.conv.ReportRivals(s)
@@ -254,31 +280,8 @@ func (c *converter) reportUnreached() {
 	}
 }
 
-// noteLimitOfRedirect says that redirect_https has no limit, unlike the routes that it replaces. Keeping those routes would be
-// worse, because a route that is added later would then be open for HTTP.
-func (c *converter) noteLimitOfRedirect(plain *side) {
-	const text = "redirect_https also redirects a request whose body is too large for this location, and the limit for HTTPS then decides"
-	for _, z := range plain.zones {
-		for _, r := range z.Rules {
-			if r.MaxBody != "" {
-				c.conv.Log.Add(draft.Note{Place: r.At, Text: text, Minor: true})
-			}
-		}
-	}
-}
-
-// wider returns the host itself, then the wildcards that cover it from the longest, and then "" for any host.
-func wider(host string) []string {
-	list := []string{host}
-	for rest, more := strings.TrimPrefix(host, "*."), true; more; {
-		if _, rest, more = strings.Cut(rest, "."); more {
-			list = append(list, "*."+rest)
-		}
-	}
-	return append(list, "")
-}
-
 // reportWiderTrust reports the servers whose applications or rules see another client than in nginx.
+// Needed by: server { deny 10.0.0.2; } server { server_name b; set_real_ip_from 10.0.0.1; }
 func (c *converter) reportWiderTrust() {
 	for _, s := range c.site.Servers {
 		if c.site.LostRealIP == nil && s.TrustsFewer && (c.conv.FindingsOf(s).HasUpstream || s.IsGuarded() || s.ReadsClient()) {

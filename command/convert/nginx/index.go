@@ -34,13 +34,13 @@ func addDirectory(r request.Request, a answer.Answer, uri, dir string) answer.An
 func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer {
 	names, d := r.Scope.Indexes()
 	a.IndexNames = nil
-	if request.JoinsIndexWithoutSlash(r, uri) {
+	if request.JoinsIndexWithoutSlash(r, uri) { // Needed by: location /a/ { alias /b; }
 		a.Notes = append(a.Notes, site.Note(r.Scope.Last("root"), "the directory has no index, where nginx looks for "+r.Settled(dir)+names[0]+": end the alias with a slash"))
 		return a
 	}
 	for i, name := range names {
 		if strings.HasPrefix(name, "/") || strings.Contains(name, "$") {
-			if r.Scope.Own["try_files"] == nil {
+			if r.Scope.Own["try_files"] == nil { // Needed by: index /a.html;
 				a.Notes = append(a.Notes, site.Note(d, "a directory without an index of its own gets 404: files.fallback names one page for all"))
 			}
 			continue
@@ -61,18 +61,19 @@ func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer
 		unguarded := slices.IndexFunc(answers, func(index answer.Answer) bool { return index.IsOnlyForNewPath })
 		switch {
 		case unguarded >= 0: // the proxy would send it
+			// Needed by: location ~ ^/d/.*\.html$ { try_files /none =403; }
 			a.Notes = append(a.Notes, answer.DoubtsOf(answers[unguarded], name+" and later names count as missing")...)
 			return a
-		case !isPHP && slices.ContainsFunc(answers, answer.Answer.IsRewrittenToInternal):
+		case !isPHP && slices.ContainsFunc(answers, answer.Answer.IsRewrittenToInternal): // Needed by: location /a/ { rewrite ^/a/in /page last; } location / { internal; }
 			a.Notes = append(a.Notes, answer.IndexNote(r, d, uri, name+" and later names count as missing, because nginx rewrites its path to an internal location: give the directory an exact route"))
 			return a
-		case testedElsewhere >= 0:
+		case testedElsewhere >= 0: // Needed by: location /a/ { root /o; } location ~ \.html$ { try_files $uri =403; }
 			a.Notes = append(a.Notes, answer.IndexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: if the site has such a directory, give it an exact route", name, answers[testedElsewhere].At.Line)))
 			return a
-		case responds && diverted >= 0:
+		case responds && diverted >= 0: // Needed by: location ~ \.html$ { return 302 /login; }
 			a.Notes = append(a.Notes, answer.IndexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[diverted].At.Line, answers[diverted].Status)))
 			return a // a later name would let the request pass
-		case responds:
+		case responds: // Needed by: location ~ \.html$ { deny all; add_header A b always; }
 			a.Notes = append(a.Notes, answer.DoubtsOf(answers[0], name+" counts as missing")...)
 			for _, header := range answer.LostHeaders(a, answers[0]) {
 				a.Notes = append(a.Notes, site.Note(d, fmt.Sprintf("the error for a rejected %s lacks %s of line %d: add it to this location", name, header, answers[0].At.Line)))
@@ -83,11 +84,13 @@ func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer
 				return a
 			}
 			isMissing = isPHP && a.Service == "" // nor is the source of a script
+			// Needed by: index index.php; rewrite ^/a/(.*) /$1?b=1; location ~ \.php$ { include fastcgi.conf; fastcgi_pass php:9000; }
 			if isPHP && !isMissing && r.Query != tmpl.Query && r.Cause != nil {
 				a.Notes = append(a.Notes, site.Note(r.Cause, "the new query is the client's if the new path gets "+name+" as its index: name that script in this line"))
 			}
 		}
 		if isMissing {
+			// Needed by: index index.php; location ~ ^/a\d/ { location ~ /b/.*\.php$ { include fastcgi.conf; fastcgi_pass php:9000; } }
 			if l := r.Scope.Location(); isPHP && len(answers) == 1 && l.Regex != nil && slices.ContainsFunc(l.Regexes, hasHandler) {
 				a.Notes = append(a.Notes, site.Note(d, name+" is no index here, although a location within this one may run it: "+r.OrMountedForm("give the directory an exact route")))
 			}
@@ -98,7 +101,7 @@ func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer
 			continue
 		}
 		f := answer.Candidate{Path: tmpl.JoinFile(dir, "/")}
-		if strings.Contains(name, "/") {
+		if strings.Contains(name, "/") { // Needed by: index a/b.html;
 			f.Path += name
 			a.Notes = append(a.Notes, site.Note(d, "a directory with "+name+" gets no redirect to its final slash: give it an exact route with respond"))
 		} else {
@@ -112,6 +115,14 @@ func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer
 }
 
 func hasHandler(l *site.Scope) bool { return l.Handler != nil }
+
+// testsFile reports whether a scope may have another answer than 404 for a missing file.
+func testsFile(s *site.Scope) bool {
+	if tries := s.Own["try_files"]; tries != nil && !slices.Contains(tries[0].Args, "=404") {
+		return true
+	}
+	return slices.ContainsFunc(s.Own["if"], func(d *site.Directive) bool { return slices.Contains(site.OwnFile, d.Arg(1)) })
+}
 
 // indexAnswers returns the answers for an index in the zone's own directory and in those below it, as far as requests can
 // name these. It also returns the conditions under which an index has other answers.
@@ -136,7 +147,9 @@ func indexAnswers(r request.Request, d *site.Directive, uri, name string) (answe
 	own := strings.TrimSuffix(r.Lead(tmpl.Path), "/") + "/"
 	hasOwnZone := uri == tmpl.Path && !r.Exact && own != r.Zone && r.Found.HasZone(own) // these requests only get its final slash
 	isBelowScript := !r.Exact && request.WithPathInfo.Matches(top+"/")                  // the index would count as that script's PATH_INFO
-	if r.URI = top + "/" + name; tmpl.IsFixed(top) && !hasOwnZone && !isBelowScript && (r.Exact || tmpl.IsFixed(uri) || r.Pattern.Matches(own) && (uri != tmpl.Path || !r.IsTakenEarlier(own))) {
+	r.URI = top + "/" + name
+	mayNameTop := r.Exact || tmpl.IsFixed(uri) || r.Pattern.Matches(own) && (uri != tmpl.Path || !r.IsTakenEarlier(own))
+	if tmpl.IsFixed(top) && !hasOwnZone && !isBelowScript && mayNameTop {
 		add(serveRequest(r))
 	}
 	if tmpl.IsFixed(r.Settled(uri)) || uri == tmpl.Path && r.First.Exact { // there is only one directory
@@ -150,6 +163,7 @@ func indexAnswers(r request.Request, d *site.Directive, uri, name string) (answe
 	}
 	// If only the top directory runs its index, the route would list that script by its name, and so take it to exist.
 	runsOnlyTop := len(answers) == 2 && answers[0].Scripts != nil && answers[1].Scripts == nil
+	// Needed by: index index.php; location /a/ { try_files $uri $uri/ /b.html; } location = /a/index.php { include fastcgi.conf; fastcgi_pass php:9000; }
 	if runsOnlyTop && uri == tmpl.Path && own != "/" && site.IsPlain(own) && (own != r.Zone || r.HasFallback()) {
 		r.Found.AddExactZone(own)
 		return answers[1:], conditions
@@ -158,6 +172,7 @@ func indexAnswers(r request.Request, d *site.Directive, uri, name string) (answe
 }
 
 // beyondPattern returns the answers for an index, if the server rejects the paths that do not match the directory's pattern, and no index does.
+// Needed by: if ($uri !~ ^/\d+/$) { return 403; }
 func beyondPattern(r request.Request, uri, name string) []answer.Answer {
 	if uri != tmpl.Path || r.Pattern == nil || r.Patterns.Overlap(r.Pattern, r.Patterns.Compiled("/"+pattern.Quote(name)+"$")) {
 		return nil

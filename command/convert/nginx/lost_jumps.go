@@ -14,10 +14,71 @@ import (
 // A jump is lost for a request if no route can apply it: its expression cannot be translated or joined with another, or
 // a new path bypasses its location. It still guards the paths that it would lead to rules, so those are denied.
 
+// withPathsToRulesDenied returns the answers for requests without some jumps that are left out. It denies those that a jump may lead
+// to rules that their usual answers lack.
+// Needed by: rewrite ^/old/(?<!x)(.*) /$1 last; location / { proxy_pass http://app; } location /admin/ { deny all; }
+func withPathsToRulesDenied(r request.Request, lost []site.Jump, usual []answer.Answer) []answer.Answer {
+	if r.IsTrial || r.IsIndex {
+		return usual
+	}
+	for _, j := range lost {
+		if !mayLeadToRules(r, j) || !r.Patterns.Overlap(r.Paths(), j.Takes) {
+			continue
+		}
+		denied := request.ClientPathsFor(r, j.Takes)
+		if !answer.LetsSomePass(r, usual, denied) {
+			continue
+		}
+		r.Found.Doubts.Add(j.Directive, j.Takes) // the denial may miss a path outside ASCII
+		r.Found.Doubts.AddUnseen(j.Takes)
+		denial := answer.DenyNewPath(r, j.Directive, "those that the line may lead to further rules, since no route applies it")
+		if denial.Pattern = denied; denial.Pattern == nil {
+			denial.Pattern, usual = r.Pattern, nil
+		}
+		usual = append([]answer.Answer{denial}, usual...)
+	}
+	return usual
+}
+
+// denyJumpsOf rejects those requests that a location which is left out may lead to rules.
+// Needed by: location ~ /a\b { location ~ /b\b { rewrite ^/a/(.*) /$1 last; } } location /admin/ { deny all; }
+func denyJumpsOf(r request.Request, l *site.Scope) (denials []answer.Answer) {
+	for _, target := range pathsToRulesIn(r, l) {
+		denial := answer.DenyNewPath(r, l.Directive, "those that the location may lead to further rules, since no route has it")
+		if denial.Pattern = cmp.Or(request.ClientPathsFor(r, target), r.Pattern); denial.Pattern != pattern.Nothing {
+			denials = append(denials, denial)
+		}
+	}
+	return denials
+}
+
+// settleLoosened denies the locations whose expressions have no form in RE2 if they are guards. It leaves the others out, except
+// for the paths that they may lead to rules.
+// Needed by: location ~ ^/a++b { deny all; }
+func (c *converter) settleLoosened(s *site.Server) {
+	anyRequest := c.conv.NewRequest(s, &site.Listener{TLS: true}) // with TLS, the guards for client certificates count too
+	for _, l := range s.Loosened {
+		if !c.site.MustNotBeLeftOut(l) {
+			for _, h := range hiddenBy(c.conv.Patterns, l, l.Script.Steps, l.Regex) { // these files stay hidden without the location
+				h.Location = l // Needed by: location ~ ^/old/(?<!x) { rewrite ^ /new/ last; }
+				s.Hidden = append(s.Hidden, h)
+			}
+			guarded := pathsToRulesBelow(anyRequest, l)
+			if guarded == nil {
+				l.LeaveOut()
+				c.conv.Log.Report(l.Directive, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
+				continue
+			}
+			l.LimitTo(cmp.Or(pattern.Union(guarded), l.Regex))
+			c.conv.Log.Report(l.Directive, "only the requests that the location may lead to rules are denied, and it is left out for the others")
+		}
+		l.DenyAll()
+		c.conv.Log.Add(site.DenialNote(l.Directive, answer.WhyLost(l.Directive)))
+	}
+}
+
 // mayLeadToRules reports whether a jump may lead some of its paths to rules and others not. The rules of a fixed target
 // are found by a trial or by LeadsToRules.
-//
-//	rewrite ^/old/(?<!x)(.*) /$1 last; location /admin/ { deny all; }
 func mayLeadToRules(r request.Request, j site.Jump) bool {
 	isSecondPage := j.Directive.Name == "error_page" && r.InErrorPage
 	return r.Server.IsGuarded() && !isSecondPage && r.Site.VariesWithPath(r.Server, j)
@@ -59,58 +120,16 @@ func limitedTo(patterns *pattern.Comparer, limit, p *pattern.Pattern) *pattern.P
 	return cmp.Or(patterns.Both(nil, limit, p), p)
 }
 
-// withPathsToRulesDenied returns the answers for requests without some jumps that are left out. It denies those that a jump may lead
-// to rules that their usual answers lack.
-func withPathsToRulesDenied(r request.Request, lost []site.Jump, usual []answer.Answer) []answer.Answer {
-	if r.IsTrial || r.IsIndex {
-		return usual
-	}
-	for _, j := range lost {
-		if !mayLeadToRules(r, j) || !r.Patterns.Overlap(r.Paths(), j.Takes) {
-			continue
-		}
-		denied := request.ClientPathsFor(r, j.Takes)
-		if !answer.LetsSomePass(r, usual, denied) {
-			continue
-		}
-		r.Found.Doubts.Add(j.Directive, j.Takes) // the denial may miss a path outside ASCII
-		r.Found.Doubts.AddUnseen(j.Takes)
-		denial := answer.DenyNewPath(r, j.Directive, "those that the line may lead to further rules, since no route applies it")
-		if denial.Pattern = denied; denial.Pattern == nil {
-			denial.Pattern, usual = r.Pattern, nil
-		}
-		usual = append([]answer.Answer{denial}, usual...)
-	}
-	return usual
-}
-
-// denyJumpsOf rejects those requests that a location which is left out may lead to rules.
-func denyJumpsOf(r request.Request, l *site.Scope) (denials []answer.Answer) {
-	for _, target := range pathsToRulesIn(r, l) {
-		denial := answer.DenyNewPath(r, l.Directive, "those that the location may lead to further rules, since no route has it")
-		if denial.Pattern = cmp.Or(request.ClientPathsFor(r, target), r.Pattern); denial.Pattern != pattern.Nothing {
-			denials = append(denials, denial)
-		}
-	}
-	return denials
-}
-
-// overlapping returns those targets that one of some paths may match.
-func overlapping(patterns *pattern.Comparer, paths *pattern.Pattern, targets []*pattern.Pattern) []*pattern.Pattern {
-	return slices.DeleteFunc(targets, func(target *pattern.Pattern) bool { return !patterns.Overlap(paths, target) })
-}
-
 // hiddenBy returns the paths of those steps of a scope that rewrite. around matches at least the paths that reach them, or is nil.
+// Needed by: rewrite ^/old/(?<!x) /a.html last;
 func hiddenBy(patterns *pattern.Comparer, s *site.Scope, steps []*site.Step, around *pattern.Pattern) (list []site.Hidden) {
 	for _, st := range steps {
 		if st.Directive.Name != "rewrite" || st.RedirectStatus() != 0 || st.IsForMissingFiles {
 			continue
 		}
 		paths := st.Paths()
-		if around != nil && patterns.Covers(paths, around) {
-			paths = around
-		} else if around != nil {
-			paths = cmp.Or(patterns.Both(nil, around, paths), paths)
+		if around != nil {
+			paths = limitedTo(patterns, around, paths)
 		}
 		l := s.Location()
 		if site.HasPrefix(paths) || site.HasPrefix(l.Regex) || len(l.PrefixAround()) > len("/") && !strings.HasPrefix(l.Path, "@") {
@@ -118,13 +137,4 @@ func hiddenBy(patterns *pattern.Comparer, s *site.Scope, steps []*site.Step, aro
 		}
 	}
 	return list
-}
-
-// rewritesToRules reports whether a location's rewrites lead to rules, whatever values their variables have.
-func rewritesToRules(l *site.Scope) bool {
-	var lines []*site.Directive
-	for _, j := range l.Rewrites() {
-		lines = append(lines, j.Directive)
-	}
-	return l.LeadsToRules(lines)
 }

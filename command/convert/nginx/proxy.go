@@ -14,30 +14,17 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// cutURL splits the argument of proxy_pass. The URI begins with a slash or a mark, or is empty.
-func cutURL(url string) (scheme, address, uri string) {
-	scheme, address, _ = strings.Cut(url, "://")
-	if socket, ok := strings.CutPrefix(address, "unix:"); ok {
-		socket, uri, _ = strings.Cut(socket, ":")
-		return strings.ToLower(scheme), "unix:" + socket, uri
-	}
-	if end := strings.IndexAny(address, "/$"); end >= 0 {
-		address, uri = address[:end], address[end:]
-	}
-	return strings.ToLower(scheme), strings.ToLower(address), uri
-}
-
 var withSpace = pattern.Must(" ")
 
-// proxyPass answers by proxy_pass.
 func proxyPass(r request.Request, guards draft.Guards, pass *site.Directive) []answer.Answer {
 	written := strings.ReplaceAll(pass.Arg(0), "$scheme:", r.Listener.Scheme()+":")
 	url := strings.ReplaceAll(r.Answered().Expand(written), tmpl.Scheme, r.Listener.Scheme())
 	_, address, uri := cutURL(url)
-	if address == "" && tmpl.IsFixed(url) && !tmpl.IsUnknown(r.Expand(written)) {
+	if address == "" && tmpl.IsFixed(url) && !tmpl.IsUnknown(r.Expand(written)) { // Needed by: set $a ""; location / { proxy_pass http://$a; }
 		return []answer.Answer{answer.Unable(r, pass, "the upstream's name is empty for them, so nginx fails too: give its variable a default")}
 	}
-	if tmpl.IsUnknown(url) || address == "" || strings.HasPrefix(uri, tmpl.Host) || strings.HasPrefix(uri, tmpl.HostHeader) || strings.HasSuffix(address, ":") {
+	addressVaries := strings.HasPrefix(uri, tmpl.Host) || strings.HasPrefix(uri, tmpl.HostHeader) || strings.HasSuffix(address, ":")
+	if tmpl.IsUnknown(url) || address == "" || addressVaries {
 		return []answer.Answer{answer.Unable(r, pass, r.Site.Lacks(pass, r.Expand(written)))} // the message names an unset variable too
 	}
 	r = r.Answered()
@@ -56,7 +43,7 @@ func proxyPass(r request.Request, guards draft.Guards, pass *site.Directive) []a
 			r = r.CheckEscapes(pass, uri)
 		}
 		r.URI, r.Cause = r.Whole(r.URI), pass
-		if !strings.Contains(uri, tmpl.Target) && !tmpl.IsFixed(r.Settled(r.URI)) && r.Patterns.Overlap(r.Paths(), withSpace) {
+		if !strings.Contains(uri, tmpl.Target) && !tmpl.IsFixed(r.Settled(r.URI)) && r.Patterns.Overlap(r.Paths(), withSpace) { // Needed by: location / { proxy_pass http://app$uri; }
 			r = r.With(site.Note(pass, "the application gets the path with escapes, where nginx sends it decoded, and an invalid request if it has a space"))
 		}
 	case !r.Broken:
@@ -72,7 +59,7 @@ func forwardPath(r, located request.Request, guards draft.Guards, pass *site.Dir
 	scheme, address, uri := cutURL(url)
 	l := r.Scope.Location()
 	r = request.CheckForwardedSlashes(r)
-	if d := r.Scope.LinesOfFileTest(); r.Scope.LeadsToRules(d) {
+	if d := r.Scope.LinesOfFileTest(); r.Scope.LeadsToRules(d) { // Needed by: location / { try_files $uri =403; proxy_pass http://app; }
 		return answer.Deny(r, d[0], "a route cannot reject a missing file and pass the others on: remove try_files, and let the application decide")
 	} else if d != nil {
 		r = r.With(site.Note(d[0], "every request reaches the application, whether its file exists or not: add files to the route if that matters"))
@@ -118,6 +105,7 @@ func forwardPath(r, located request.Request, guards draft.Guards, pass *site.Dir
 	default:
 		answer.AddLocations(r, &a, origin+"/", "/")
 	}
+	// Needed by: location /a/ { proxy_pass http://app; location /a/b/ { proxy_pass http://app/; } }
 	if outer := l.Parent; outer != nil && outer.Handler != nil && outer.Last("proxy_redirect") == nil && l.Own["proxy_redirect"] == nil {
 		_, same, moved := cutURL(outer.Handler.Arg(0))
 		if movesPath || same == address && (!isFixedURL || moved != "" && moved != outer.Path) {
@@ -127,6 +115,19 @@ func forwardPath(r, located request.Request, guards draft.Guards, pass *site.Dir
 	addForwarding(r, &a, "proxy")
 	answer.AddBuffer(r, &a, pass)
 	return a
+}
+
+// cutURL splits the argument of proxy_pass. The URI begins with a slash or a mark, or is empty.
+func cutURL(url string) (scheme, address, uri string) {
+	scheme, address, _ = strings.Cut(url, "://")
+	if socket, ok := strings.CutPrefix(address, "unix:"); ok {
+		socket, uri, _ = strings.Cut(socket, ":")
+		return strings.ToLower(scheme), "unix:" + socket, uri
+	}
+	if end := strings.IndexAny(address, "/$"); end >= 0 {
+		address, uri = address[:end], address[end:]
+	}
+	return strings.ToLower(scheme), strings.ToLower(address), uri
 }
 
 // hostOf returns the Host that nginx sends unless it is told otherwise.
@@ -149,9 +150,6 @@ func addForwarding(r request.Request, a *answer.Answer, module string) {
 	}
 	a.ServiceHeaders = a.OwnHeaders
 	isForwarded := func(d *site.Directive) bool { return strings.EqualFold(d.Arg(0), "Forwarded") }
-	if a.Request == nil {
-		a.Request = map[string]string{}
-	}
 	if module != "proxy" || !slices.ContainsFunc(r.Scope.All("proxy_set_header"), isForwarded) {
 		a.Request["Forwarded"] = "" // nginx adds none, and applications prefer it to the headers that the file sets
 	}
@@ -196,7 +194,7 @@ func accelRedirects(r request.Request, passed draft.Guards) map[string]string {
 	restricts := func(l *site.Scope) bool { return hasStricterRules(r, l, passed) }
 	for _, d := range r.Conv.DownloadDirectories(r.Server) {
 		all := append([]*site.Scope{d.Location}, d.Rivals...)
-		if i := slices.IndexFunc(all, restricts); i >= 0 {
+		if i := slices.IndexFunc(all, restricts); i >= 0 { // Needed by: location / { proxy_pass http://app; } location /a/ { internal; deny 10.0.0.1; }
 			d.LostTo = all[i]
 			continue
 		}

@@ -46,6 +46,7 @@ func runSteps(r request.Request, steps []*site.Step, done answer.Way) []answer.A
 		return condition.ByMaps(r, st.Directive.Args, r.Scope.HeaderTexts(), func(r request.Request) []answer.Answer { return answerReturn(r, st.Directive) })
 	case "if":
 		return runIf(r, st, func(r request.Request) []answer.Answer {
+			// Needed by: if ($arg_a) { include missing.conf; }
 			if r.Scope == r.Server.Scope && st.Body.Guards != nil { // in a location, the block's scope has them
 				return []answer.Answer{answer.Deny(r, st.Body.Guards[0], answer.WhyLost(st.Body.Guards[0]))}
 			}
@@ -70,7 +71,57 @@ func runSteps(r request.Request, steps []*site.Step, done answer.Way) []answer.A
 	})
 }
 
+func runRewrite(r request.Request, st *site.Step, next, done answer.Way) []answer.Answer {
+	var headers []string
+	if st.RedirectStatus() != 0 {
+		headers = r.Scope.HeaderTexts()
+	}
+	return condition.ByMaps(r.BindMaps(st.Directive.Arg(1)), []string{st.Directive.Arg(1)}, headers, func(r request.Request) []answer.Answer { return applyRewrite(r, st, next, done) })
+}
+
+func applyRewrite(r request.Request, st *site.Step, next, done answer.Way) []answer.Answer {
+	written, dropsQuery := strings.CutSuffix(st.Directive.Arg(1), "?")
+	target := r.Expand(written)
+	uri, query := tmpl.CutQuery(target)
+	writtenPath, _, _ := strings.Cut(written, "?")
+	switch isInternal := st.RedirectStatus() == 0; {
+	case isInternal && strings.Contains(tmpl.Mark.ReplaceAllString(r.Expand(writtenPath), ""), "?"): // Needed by: set $a /b?c; rewrite ^ $a last;
+		return []answer.Answer{answer.Unable(r, st.Directive, `nginx takes a "?" in a variable for a part of the path: write the query in this line`)}
+	case isInternal && uri == "" && !tmpl.Numbered.MatchString(written): // nginx fails; answer.ForwardValid has the case of a capture
+		// Needed by: rewrite ^ ?a last;
+		return []answer.Answer{answer.Respond(r, 500)}
+	case strings.Contains(target, tmpl.IsArgs) && isInternal: // Needed by: rewrite ^ /a$is_args$args last;
+		r = r.With(site.Note(st.Directive, "nginx makes the query a part of the new path, and Rondel does not: remove $is_args and $args, since a rewrite keeps the query"))
+	case dropsQuery: // only the line's own query is left
+	case !strings.Contains(query, tmpl.Query):
+		query = tmpl.JoinQueries(query, r.Query)
+	case r.Query != "": // Needed by: rewrite ^ /a?$args last;
+		r = r.With(site.Note(st.Directive, "the new query has the client's parameters once, where nginx appends them a second time: check that the application does not count on that"))
+	}
+	r.IsFromTarget = tmpl.HasTargetInPath(target) || r.IsFromTarget && !tmpl.IsFixed(uri)
+	if status := st.RedirectStatus(); status != 0 {
+		return answer.Redirect(r, st.Directive, status, strings.TrimSuffix(uri+"?"+query, "?"))
+	}
+	if tmpl.IsUnknown(uri + query) {
+		return []answer.Answer{answer.Unable(r, st.Directive, r.Site.Lacks(st.Directive, uri+query))}
+	}
+	if !r.Exact {
+		uri = r.Whole(uri)
+	}
+	r = r.CheckQuery(st.Directive, query).CheckEscapes(st.Directive, target)
+	r.URI, r.Query, r.Cause, r.Internal, r.Rewritten, r.IsDecoded = uri, query, st.Directive, true, true, true
+	switch st.Directive.Arg(2) {
+	case "break":
+		r.Broken, r.Rewritten = r.Scope != r.Server.Scope, false
+		return done(r)
+	case "last":
+		return done(r)
+	}
+	return next(r)
+}
+
 // skipRewrite continues a request without a rewrite that cannot be kept, unless that decides which scripts may run, or leads to further rules.
+// Needed by: rewrite ^/a(?<!b) /c last;
 func skipRewrite(r request.Request, st *site.Step, reason string, next, done answer.Way) []answer.Answer {
 	if h := r.Scope.Location().Handler; h != nil && h.Name == "fastcgi_pass" {
 		return []answer.Answer{answer.Deny(r, st.Directive, "the rewrite may keep scripts from running, and "+reason)}
@@ -112,54 +163,6 @@ func skipRewrite(r request.Request, st *site.Step, reason string, next, done ans
 	return answers
 }
 
-func runRewrite(r request.Request, st *site.Step, next, done answer.Way) []answer.Answer {
-	var headers []string
-	if st.RedirectStatus() != 0 {
-		headers = r.Scope.HeaderTexts()
-	}
-	return condition.ByMaps(r.BindMaps(st.Directive.Arg(1)), []string{st.Directive.Arg(1)}, headers, func(r request.Request) []answer.Answer { return applyRewrite(r, st, next, done) })
-}
-
-func applyRewrite(r request.Request, st *site.Step, next, done answer.Way) []answer.Answer {
-	written, dropsQuery := strings.CutSuffix(st.Directive.Arg(1), "?")
-	target := r.Expand(written)
-	uri, query := tmpl.CutQuery(target)
-	writtenPath, _, _ := strings.Cut(written, "?")
-	switch {
-	case st.RedirectStatus() == 0 && strings.Contains(tmpl.Mark.ReplaceAllString(r.Expand(writtenPath), ""), "?"):
-		return []answer.Answer{answer.Unable(r, st.Directive, `nginx takes a "?" in a variable for a part of the path: write the query in this line`)}
-	case st.RedirectStatus() == 0 && uri == "" && !tmpl.Numbered.MatchString(written): // nginx fails; answer.ForwardValid has the case of a capture
-		return []answer.Answer{answer.Respond(r, 500)}
-	case strings.Contains(target, tmpl.IsArgs) && st.RedirectStatus() == 0:
-		r = r.With(site.Note(st.Directive, "nginx makes the query a part of the new path, and Rondel does not: remove $is_args and $args, since a rewrite keeps the query"))
-	case dropsQuery: // only the line's own query is left
-	case !strings.Contains(query, tmpl.Query):
-		query = tmpl.JoinQueries(query, r.Query)
-	case r.Query != "":
-		r = r.With(site.Note(st.Directive, "the new query has the client's parameters once, where nginx appends them a second time: check that the application does not count on that"))
-	}
-	r.IsFromTarget = tmpl.HasTargetInPath(target) || r.IsFromTarget && !tmpl.IsFixed(uri)
-	if status := st.RedirectStatus(); status != 0 {
-		return answer.Redirect(r, st.Directive, status, strings.TrimSuffix(uri+"?"+query, "?"))
-	}
-	if tmpl.IsUnknown(uri + query) {
-		return []answer.Answer{answer.Unable(r, st.Directive, r.Site.Lacks(st.Directive, uri+query))}
-	}
-	if !r.Exact {
-		uri = r.Whole(uri)
-	}
-	r = r.CheckQuery(st.Directive, query).CheckEscapes(st.Directive, target)
-	r.URI, r.Query, r.Cause, r.Internal, r.Rewritten, r.IsDecoded = uri, query, st.Directive, true, true, true
-	switch st.Directive.Arg(2) {
-	case "break":
-		r.Broken, r.Rewritten = r.Scope != r.Server.Scope, false
-		return done(r)
-	case "last":
-		return done(r)
-	}
-	return next(r)
-}
-
 func answerReturn(r request.Request, d *site.Directive) []answer.Answer {
 	status, err := strconv.Atoi(d.Arg(0))
 	text := d.Arg(1)
@@ -184,7 +187,7 @@ func answerReturn(r request.Request, d *site.Directive) []answer.Answer {
 		return answerError(r, status)
 	}
 	a := answer.Respond(r, status)
-	if text = r.Settled(r.Expand(text)); !tmpl.IsFixed(text) {
+	if text = r.Settled(r.Expand(text)); !tmpl.IsFixed(text) { // Needed by: return 200 $remote_addr;
 		a.Notes = append(a.Notes, site.Note(d, "the body lacks its variables: "+r.Site.Lacks(d, text)))
 		text = tmpl.Mark.ReplaceAllString(text, "")
 	}
@@ -193,4 +196,108 @@ func answerReturn(r request.Request, d *site.Directive) []answer.Answer {
 	}
 	answer.AddHeaders(r, &a)
 	return []answer.Answer{answer.UnlessLostGuard(r, a)}
+}
+
+// runIf follows the requests for which a condition holds, and then the others.
+func runIf(r request.Request, st *site.Step, then, otherwise answer.Way) []answer.Answer {
+	d := st.Directive
+	unsure := func(r request.Request) []answer.Answer { return skipIf(r, st, then, otherwise) }
+	if len(d.Args) == 2 {
+		if part, states := request.SwitchOf(r, d); part != "" {
+			return condition.BySwitch(r, st, part, states, then, otherwise, unsure)
+		}
+		switch d.Arg(0) {
+		case "-f", "-e":
+			return condition.ByFile(r, d, then, otherwise, unsure)
+		case "!-f", "!-e":
+			return condition.ByFile(r, d, otherwise, then, unsure)
+		}
+	}
+	operator, isNegated := strings.CutPrefix(d.Arg(1), "!")
+	t := site.Test{Text: d.Arg(2), IsNegated: isNegated}
+	r = r.BindMaps(d.Arg(0))
+	value, name := r.Expand(d.Arg(0)), tmpl.NameOf(d.Arg(0))
+	if r.Site.IsFromClient(value) { // so a load balancer is likely to stand in front
+		r.Conv.Log.Add(r.Conv.ForwardingNote(d))
+	}
+	if name == request.InvalidReferer && r.Referers == nil {
+		r.Referers = r.Scope
+	}
+	switch {
+	case name == "fastcgi_script_name" && r.Scope.Last("fastcgi_split_path_info") != nil:
+		// Needed by: location / { fastcgi_split_path_info ^(.+\.php)(/.*)$; if ($fastcgi_script_name ~ a) { return 403; } }
+		return unsure(r)
+	case len(d.Args) == 1:
+		t.IsRegex, t.Regex = true, site.IsSet
+	case len(d.Args) == 3 && operator == "=":
+		if t.Regex, t.Text = st.Regex, r.Settled(r.Expand(t.Text)); !tmpl.IsFixed(t.Text) {
+			return unsure(r)
+		}
+	case len(d.Args) == 3 && (operator == "~" || operator == "~*"):
+		t.IsRegex, t.IgnoresCase, t.Regex = true, operator == "~*", st.Regex
+		r = r.WithoutCaptures()
+		if matched := otherwise; isNegated && t.HasGroups() { // a match fills the captures, although the block does not apply
+			otherwise = func(r request.Request) []answer.Answer { return matched(r.WithLostCaptures()) }
+		}
+	default:
+		return unsure(r)
+	}
+	if settings := r.Settings[name]; settings != nil {
+		return condition.BySettings(r, name, slices.Concat(settings.LastFirst(), request.LastSettings(r, value)), t, then, otherwise, unsure)
+	}
+	if part := r.RawPart(value); part != "" && condition.SetsFlags(r, st) && r.Conv.ListOf(t) != nil {
+		if t.HasGroups() {
+			r = r.WithLostCaptures()
+		}
+		return otherwise(condition.WithSettings(r, st, part, r.Conv.ListOf(t)))
+	}
+	return condition.ByTest(r, value, t, then, otherwise, unsure)
+}
+
+// skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
+// Needed by: if ($remote_port = 1) { expires 1h; }
+func skipIf(r request.Request, st *site.Step, then, otherwise answer.Way) []answer.Answer {
+	reason := "the converter cannot translate this condition: write the routes by hand, or let the application decide"
+	if m := r.Site.Maps[tmpl.NameOf(st.Directive.Arg(0))]; m != nil {
+		reason = "no routes can test " + st.Directive.Arg(0) + " here: " + site.WhyNoMap(m)
+	} else if strings.Contains(st.Directive.Arg(1), "~") && st.Regex == nil {
+		reason = "the regular expression " + site.HasNoForm
+	}
+	isAboutFiles := len(st.Directive.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
+	file := r.Expand(st.Directive.Arg(1))
+	isOneFile := !site.NamesPath.MatchString(st.Directive.Arg(1)) && tmpl.IsFixed(strings.ReplaceAll(file, tmpl.Host, ""))
+	isSwitch := isAboutFiles && isOneFile && !site.Refuses(st.Directive.Block)
+	isCache := isAboutFiles && !st.RedirectsOrRewrites() && !st.Body.MayReject() && !tmpl.IsUnknown(file) && file != r.ValueOf("request_filename") // a copy of the page, which is taken to be missing
+	if isSwitch {
+		// Needed by: if (-f /down/$host) { return 503; }
+		reason = "a route can only test with -f, -d or -e for a file whose absolute path is fixed: write the test in that form"
+	} else if st.Body.MayReject() || st.Body.LeadsToRules(st.Body.Own["error_page"]) || request.SortsClients(r, st) {
+		return []answer.Answer{answer.Deny(r, st.Directive, reason)}
+	}
+	skip := func(r request.Request) []answer.Answer {
+		for _, inner := range st.Body.Script.Steps {
+			if name := tmpl.NameOf(inner.Directive.Arg(0)); inner.Directive.Name == "set" && !isSwitch && !isCache {
+				r = r.Set(name, tmpl.Uncertain(name))
+			}
+		}
+		return otherwise(r.With(site.Note(st.Directive, "the block never applies: "+reason)))
+	}
+	changesWay := func(s *site.Step) bool { // skip has made the other variables uncertain
+		return s.Directive.Name != "set" || tmpl.NameOf(s.Directive.Arg(0)) == "args" || isSwitch || isCache
+	}
+	if !slices.ContainsFunc(st.Body.Script.Steps, changesWay) {
+		return skip(r)
+	}
+	applied := func(r request.Request) []answer.Answer {
+		return slices.DeleteFunc(then(r), func(a answer.Answer) bool { return a.Status >= 500 && isAboutFiles })
+	}
+	answers, deniesAll := answer.LeaveOut(r, site.DenialNote(st.Directive, reason), nil, applied, skip)
+	onlyIfFileExists := isAboutFiles && !strings.HasPrefix(st.Directive.Arg(0), "!") // without the block, nobody gets that file
+	if deniesAll || onlyIfFileExists {
+		return answers
+	}
+	if tmpl.NameOf(st.Directive.Arg(0)) == "uri" { // otherwise clients get those files under other conditions
+		answers = answer.HideFiles(r, hiddenBy(r.Patterns, r.Scope, st.Body.Script.Steps, st.TestedPaths()), answers)
+	}
+	return withPathsToRulesDenied(r, append(st.Body.Rewrites(), st.Body.JumpsBy(st.Body.Own["error_page"])...), answers)
 }

@@ -1,37 +1,14 @@
 package nginx
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
-	"github.com/rondel-project/rondel/command/convert/nginx/answer"
 	"github.com/rondel-project/rondel/command/convert/nginx/request"
 	"github.com/rondel-project/rondel/command/convert/nginx/site"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
-
-// settleLoosened denies the locations whose expressions have no form in RE2 if they are guards. It leaves the others out, except
-// for the paths that they may lead to rules.
-func (c *converter) settleLoosened(s *site.Server) {
-	anyRequest := c.conv.NewRequest(s, &site.Listener{TLS: true}) // with TLS, the guards for client certificates count too
-	for _, l := range s.Loosened {
-		if !c.site.MustNotBeLeftOut(l) {
-			hideForLocation(c.conv.Patterns, l)
-			guarded := pathsToRulesBelow(anyRequest, l)
-			if guarded == nil {
-				l.LeaveOut()
-				c.conv.Log.Report(l.Directive, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
-				continue
-			}
-			l.LimitTo(cmp.Or(pattern.Union(guarded), l.Regex))
-			c.conv.Log.Report(l.Directive, "only the requests that the location may lead to rules are denied, and it is left out for the others")
-		}
-		l.DenyAll()
-		c.conv.Log.Add(site.DenialNote(l.Directive, answer.WhyLost(l.Directive)))
-	}
-}
 
 // zonesOf returns the zones within which a server's requests differ only by patterns and conditions.
 func (c *converter) zonesOf(s *site.Server) (zones []*draft.Zone) {
@@ -84,6 +61,7 @@ func (c *converter) zonesOf(s *site.Server) (zones []*draft.Zone) {
 }
 
 // dirsOfDivertedIndexes returns the directories on this machine whose index one of the server's own steps redirects or rewrites.
+// Needed by: rewrite ^/a/index\.html$ /b redirect; (if the root has a/index.html)
 func (c *converter) dirsOfDivertedIndexes(s *site.Server) (dirs []string) {
 	steps := divertingByPath(s.Script.General)
 	if len(steps)+len(s.Script.Literals) == 0 {
@@ -118,12 +96,4 @@ func divertingByPath(steps []*site.Step) (list []*site.Step) {
 		}
 	}
 	return list
-}
-
-// hideForLocation keeps the files hidden that the rewrites of a location hide, although the location is left out.
-func hideForLocation(patterns *pattern.Comparer, l *site.Scope) {
-	for _, h := range hiddenBy(patterns, l, l.Script.Steps, l.Regex) {
-		h.Location = l
-		l.Server.Hidden = append(l.Server.Hidden, h)
-	}
 }

@@ -33,6 +33,7 @@ func ByFile(r request.Request, d *site.Directive, exists, missing, unsure answer
 	case !r.OnlyFiles:
 		return splitByLookingForFile(r, d, exists, missing)
 	case needsFile && r.NoDirAt != r.URI && !onlyTestsScript(r.Scope, d): // an earlier test has also let directories pass
+		// Needed by: if (!-e $request_filename) { return 404; } if (!-f $request_filename) { return 403; }
 		return unsure(r)
 	}
 	return exists(r) // an earlier test has found it
@@ -43,6 +44,21 @@ func onlyTestsScript(s *site.Scope, d *site.Directive) bool {
 	handler := s.HandlerInForce()
 	givesNotFound := site.IsFileCheck(d) && d.Arg(0) == "!-f" && d.Block[0].Arg(0) == "404"
 	return givesNotFound && handler != nil && handler.Name == "fastcgi_pass" && !s.RunsIndexes()
+}
+
+// passesOnlyIf reports whether "/a.php/b" or a directory may pass a location's if, and fail its try_files. nginx then
+// has three answers, and a route has two: one if it finds a script, and one if it does not.
+// Needed by: location ~ \.php(/|$) { fastcgi_split_path_info ^(.+\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri =403; include fastcgi.conf; fastcgi_pass php:9000; }
+func passesOnlyIf(r request.Request, test *site.Directive) bool {
+	tries := r.Scope.Own["try_files"]
+	if tries == nil {
+		return false
+	}
+	if answer.AllowsPathInfo(r, test) && !answer.AllowsPathInfo(r, tries[0]) {
+		return true
+	}
+	findsDirectories := answer.AcceptsDirectories(r.Scope, tries[0]) || slices.Contains(tries[0].Args, "$uri/")
+	return r.Scope.RunsIndexes() && answer.AcceptsDirectories(r.Scope, test) && !findsDirectories
 }
 
 // splitByLookingForFile returns routes that answer with the request's file if they find it, and otherwise as for a missing one.
@@ -72,11 +88,11 @@ func splitByLookingForFile(r request.Request, d *site.Directive, exists, missing
 				}
 				answers = append(answers, answer.OrRejection(r, d, first.CheckRulesForMissing(d, second), second)...)
 				continue
-			case answer.RejectsMore(first, []answer.Answer{second}):
+			case answer.RejectsMore(first, []answer.Answer{second}): // Needed by: if (-e $request_filename) { rewrite ^ /a/b last; } location /a/ { deny 10.0.0.1; }
 				denial := answer.Deny(r, d, fmt.Sprintf("a file that exists gets the rules of line %d, and a missing one does not", first.At.Line)+writeTry)
 				denial.Pattern, denial.When = second.Pattern, second.When
 				second = denial
-			case !first.IsLike(second) && !first.IsUntouchedIn(d, second):
+			case !first.IsLike(second) && !first.IsUntouchedIn(d, second): // Needed by: if (-e $request_filename) { rewrite ^ /b.txt last; }
 				second.Notes = append(second.Notes, site.Note(d, "requests are answered as if their file were missing"+writeTry))
 			default: // the route stands for both
 				second.Notes = slices.Concat(first.Notes, second.Notes)
@@ -90,6 +106,7 @@ func splitByLookingForFile(r request.Request, d *site.Directive, exists, missing
 const writeTry = ": a route can test only the file that it sends, with files.try"
 
 // rejectAll returns the refusal for a file that exists, with a note if a missing one gets other answers.
+// Needed by: if (-f $request_filename) { return 403; }
 func rejectAll(d *site.Directive, refusal answer.Answer, others []answer.Answer) answer.Answer {
 	isOther := func(o answer.Answer) bool { return refusal.DiffersFrom(o) || len(o.Notes) > len(refusal.Notes) }
 	if refusal.Status != answer.NotKept && slices.ContainsFunc(others, isOther) {
@@ -109,6 +126,7 @@ func opensTestedFile(r request.Request, a answer.Answer) bool {
 
 // checkSkippedDirectory returns the answer for a missing file, which a directory gets too although it passes an if with -e.
 // In nginx, the try_files of the location l decides about that directory.
+// Needed by: location / { if (!-e $request_filename) { rewrite ^ /b.html last; } try_files $uri =403; }
 func checkSkippedDirectory(r request.Request, d *site.Directive, l *site.Scope, missing answer.Answer) answer.Answer {
 	const remedy = ": remove the if, and let try_files name what a missing file gets"
 	tries, keepsPath := l.Own["try_files"][0], missing.URI == r.URI && !missing.IsRewritten
@@ -116,7 +134,7 @@ func checkSkippedDirectory(r request.Request, d *site.Directive, l *site.Scope, 
 	givesNotFound := tries.Arg(1) == "=404" && !l.Replaces(404) && statusOfPage == ""
 	switch {
 	case keepsPath && missing.From == l: // the missing file meets the same try_files
-	case givesNotFound && (missing.Status != 0 || keepsPath && missing.Service == ""): // so does the route, and orElse reports another status
+	case givesNotFound && (missing.Status != 0 || keepsPath && missing.Service == ""): // so does the route, and answer.OrRejection reports another status
 	case l.LeadsToRules(l.LinesOfFileTest()) && !missing.IsError():
 		refusal := answer.Respond(r.With(site.Note(d, fmt.Sprintf("a missing file gets 404, because line %d may reject a directory", tries.Line)+remedy)), 404)
 		refusal.Pattern, refusal.When = missing.Pattern, missing.When
@@ -183,18 +201,4 @@ func ByMediaType(r request.Request, respond answer.Way) []answer.Answer {
 	r = r.With(site.Remark(d, "a file with another extension gets its type from Rondel's own table, or application/octet-stream"))
 	const withoutDot = `(/|%2[Ff])\.?([^./?%]|%[^2]|%2[^EeFf])+`
 	return byRaw(r, []branch{{draft.Target, draft.List{`~^[^?]*(` + withoutDot + "|" + extensions + `)(\?|$)`}, typed}}, respond, lost)
-}
-
-// passesOnlyIf reports whether "/a.php/b" or a directory may pass a location's if, and fail its try_files. nginx then
-// has three answers, and a route has two: one if it finds a script, and one if it does not.
-func passesOnlyIf(r request.Request, test *site.Directive) bool {
-	tries := r.Scope.Own["try_files"]
-	if tries == nil {
-		return false
-	}
-	if answer.AllowsPathInfo(r, test) && !answer.AllowsPathInfo(r, tries[0]) {
-		return true
-	}
-	findsDirectories := answer.AcceptsDirectories(r.Scope, tries[0]) || slices.Contains(tries[0].Args, "$uri/")
-	return r.Scope.RunsIndexes() && answer.AcceptsDirectories(r.Scope, test) && !findsDirectories
 }

@@ -11,14 +11,58 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 )
 
-// mapsInKey returns the variables of other maps that a map's key still depends on.
-func mapsInKey(r request.Request, m *site.Map) (names []string) {
-	for _, found := range tmpl.Mark.FindAllString(r.KeyOf(m), -1) {
-		if name, inner := r.Site.MapOf(found); inner != nil && !inner.IsVolatile && r.Server.FirstSets[name] == nil {
+// ByMaps answers requests separately for each value that maps give the variables in some texts, since a route has fixed options. nginx reads
+// the first texts at once, and the later ones perhaps after a fallback. A variable stays unknown where no routes can have its values.
+func ByMaps(r request.Request, now, later []string, respond answer.Way) []answer.Answer {
+	names := tmpl.NamesIn(strings.Join(now, " "))
+	for _, name := range tmpl.NamesIn(strings.Join(later, " ")) {
+		if r.Site.Maps[name] == nil || !mayGetOtherValue(r, name) {
 			names = append(names, name)
 		}
 	}
-	return site.Unique(names)
+	isOfPattern := func(name string) bool { return tmpl.IsCapture(name) || tmpl.Capture.MatchString(r.Variables[name]) }
+	usesCaptures := tmpl.Capture.MatchString(r.URI+r.Query) || slices.ContainsFunc(names, isOfPattern)
+	return splitValues(r, slices.DeleteFunc(site.Unique(names), func(name string) bool {
+		return r.Site.Maps[name] == nil || r.Site.Maps[name].IsVolatile || usesCaptures && r.Site.HasExpressions(name)
+	}), respond)
+}
+
+// splitValues follows the requests for each value of the first map, and then of the others.
+func splitValues(r request.Request, names []string, respond answer.Way) []answer.Answer {
+	if len(names) == 0 {
+		return respond(r)
+	}
+	name, m := names[0], r.Site.Maps[names[0]]
+	withoutValue := func(r request.Request) []answer.Answer { return splitValues(r, names[1:], respond) }
+	needed := max(r.MapRoutes, 1) * routesFor(r, m)
+	if r.ValueOf(name) != tmpl.Unknown(name) || needed > r.Site.MaxRoutesOfAnswer() {
+		return withoutValue(r)
+	}
+	withValue := func(r request.Request) []answer.Answer {
+		if r.Site.HasExpressions(name) { // it depends on the directive whether nginx has tried them yet
+			r = r.WithLostCaptures()
+		}
+		return splitValues(r, names[1:], respond)
+	}
+	r.MapRoutes = needed
+	return testMap(r, name, m, site.Test{IsAny: true}, withValue, func(request.Request) []answer.Answer { return nil }, withoutValue)
+}
+
+// routesFor returns about how many routes the values of a map need. One list in when.raw takes all lines with the same value.
+func routesFor(r request.Request, m *site.Map) int {
+	if mapsInKey(r, m) != nil { // those maps count for themselves
+		return 1
+	}
+	if r.RawPart(r.KeyOf(m)) == "" {
+		return len(m.Literals) + len(m.Regexes) + 1
+	}
+	routes := len(m.Values) + 1
+	for i, e := range m.Regexes {
+		if i == 0 || e.Value != m.Regexes[i-1].Value {
+			routes++
+		}
+	}
+	return routes
 }
 
 // testMap follows the requests for which a map's variable passes a test, and then the others.
@@ -91,46 +135,14 @@ func splitMap(r request.Request, name string, m *site.Map, then, unsure answer.W
 	return from(r, 0)
 }
 
-// A route has fixed options. So if an answer uses the variable of a map, each of its values gets a route.
-
-// anyValue is the test that every value passes.
-var anyValue = site.Test{IsAny: true}
-
-// ByMaps answers requests separately for each value that maps give the variables in some texts. nginx reads the first texts
-// at once, and the later ones perhaps after a fallback. A variable stays unknown where no routes can have its values.
-func ByMaps(r request.Request, now, later []string, respond answer.Way) []answer.Answer {
-	names := tmpl.NamesIn(strings.Join(now, " "))
-	for _, name := range tmpl.NamesIn(strings.Join(later, " ")) {
-		if r.Site.Maps[name] == nil || !mayGetOtherValue(r, name) {
+// mapsInKey returns the variables of other maps that a map's key still depends on.
+func mapsInKey(r request.Request, m *site.Map) (names []string) {
+	for _, found := range tmpl.Mark.FindAllString(r.KeyOf(m), -1) {
+		if name, inner := r.Site.MapOf(found); inner != nil && !inner.IsVolatile && r.Server.FirstSets[name] == nil {
 			names = append(names, name)
 		}
 	}
-	isOfPattern := func(name string) bool { return tmpl.IsCapture(name) || tmpl.Capture.MatchString(r.Variables[name]) }
-	usesCaptures := tmpl.Capture.MatchString(r.URI+r.Query) || slices.ContainsFunc(names, isOfPattern)
-	return splitValues(r, slices.DeleteFunc(site.Unique(names), func(name string) bool {
-		return r.Site.Maps[name] == nil || r.Site.Maps[name].IsVolatile || usesCaptures && r.Site.HasExpressions(name)
-	}), respond)
-}
-
-// splitValues follows the requests for each value of the first map, and then of the others.
-func splitValues(r request.Request, names []string, respond answer.Way) []answer.Answer {
-	if len(names) == 0 {
-		return respond(r)
-	}
-	name, m := names[0], r.Site.Maps[names[0]]
-	withoutValue := func(r request.Request) []answer.Answer { return splitValues(r, names[1:], respond) }
-	needed := max(r.MapRoutes, 1) * routesFor(r, m)
-	if r.ValueOf(name) != tmpl.Unknown(name) || needed > r.Site.MaxRoutesOfAnswer() {
-		return withoutValue(r)
-	}
-	withValue := func(r request.Request) []answer.Answer {
-		if r.Site.HasExpressions(name) { // it depends on the directive whether nginx has tried them yet
-			r = r.WithLostCaptures()
-		}
-		return splitValues(r, names[1:], respond)
-	}
-	r.MapRoutes = needed
-	return testMap(r, name, m, anyValue, withValue, func(request.Request) []answer.Answer { return nil }, withoutValue)
+	return site.Unique(names)
 }
 
 // steady finds the variables that keep their value when a request gets another path or an error page.
@@ -170,21 +182,4 @@ func triesDirectories(s *site.Scope) bool {
 	tries := s.Own["try_files"]
 	endsInSlash := func(name string) bool { return strings.HasSuffix(name, "/") }
 	return s.HandlerInForce() == nil && (tries == nil || slices.ContainsFunc(tries[0].Args, endsInSlash))
-}
-
-// routesFor returns about how many routes the values of a map need. One list in when.raw takes all lines with the same value.
-func routesFor(r request.Request, m *site.Map) int {
-	if mapsInKey(r, m) != nil { // those maps count for themselves
-		return 1
-	}
-	if r.RawPart(r.KeyOf(m)) == "" {
-		return len(m.Literals) + len(m.Regexes) + 1
-	}
-	routes := len(m.Values) + 1
-	for i, e := range m.Regexes {
-		if i == 0 || e.Value != m.Regexes[i-1].Value {
-			routes++
-		}
-	}
-	return routes
 }

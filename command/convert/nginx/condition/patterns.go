@@ -13,15 +13,16 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// ByPattern follows the requests whose present path matches a pattern, and then the others. If no route can tell them
-// apart, all go the way unsure.
+// ByPattern follows the requests whose current path matches a pattern, and then the others.
 func ByPattern(r request.Request, p *pattern.Pattern, yes, no, unsure answer.Way) []answer.Answer {
 	if r.Conv.IsSpent(r.Scope.Directive) {
 		return nil
 	}
 	r.Found.Doubts.Add(r.Scope.Directive, p)
-	if _, isKnown := r.KnownPath(); len(p.Doubts) > 0 && !isKnown && !strings.HasPrefix(r.URI, tmpl.Path) && r.Patterns.Overlap(r.Paths(), r.Patterns.Prefix(p.Lead)) {
-		r.Found.Doubts.AddMoved(p, r.Zone)
+	_, isKnown := r.KnownPath()
+	isMoved := !isKnown && !strings.HasPrefix(r.URI, tmpl.Path)
+	if len(p.Doubts) > 0 && isMoved && r.Patterns.Overlap(r.Paths(), r.Patterns.Prefix(p.Lead)) {
+		r.Found.Doubts.AddMoved(p, r.Zone) // Needed by: rewrite ^/v/(.*) /$1 last; location ~ ^/./ { return 204; } location / { deny all; }
 	}
 	if p.Unless != nil && r.URI == tmpl.Path && !r.Exact && r.Pattern == nil && !r.IsTrial {
 		if answers := splitDotFiles(r, p, yes, no); answers != nil {
@@ -32,13 +33,15 @@ func ByPattern(r request.Request, p *pattern.Pattern, yes, no, unsure answer.Way
 		plain := r.Patterns.Compiled(p.Source)
 		others := func(r request.Request) []answer.Answer { return splitPlain(r, plain, false, yes, no, unsure) }
 		return ByPattern(r, p.Except, no, others, func(r request.Request) []answer.Answer {
-			if r.IsOwnIndex() && r.First != nil && r.First.Regex == p && request.MatchesWithoutEnding(r.Patterns, p.Except, r.Paths(), r.IndexName) { // the directory was no exception either
+			isIndexOfMatch := r.IsOwnIndex() && r.First != nil && r.First.Regex == p
+			if isIndexOfMatch && request.MatchesWithoutEnding(r.Patterns, p.Except, r.Paths(), r.IndexName) { // the directory was no exception either
 				return others(r)
 			}
 			some := r.Patterns.Some(r.ZonePaths(), r.Pattern, p.Except)
 			if some == nil || r.URI != tmpl.Path {
 				return unsure(r)
 			}
+			// Needed by: location ~ /a\b { if ($uri ~ ^/(?!b/)) { return 204; } }
 			r = r.With(site.Note(r.Scope.Directive, "the exceptions of a lookahead hold only where they come before the rest of the pattern"))
 			return append(no(r.Narrowed(some)), others(r)...)
 		})
@@ -48,6 +51,7 @@ func ByPattern(r request.Request, p *pattern.Pattern, yes, no, unsure answer.Way
 
 // splitDotFiles writes a ban on dot files with an exception as ordered routes, which are easier to read than one
 // pattern. It returns nil if the exception would need many routes, or cannot have them.
+// Needed by: location ~ /\.(?!well-known) { deny all; }
 func splitDotFiles(r request.Request, p *pattern.Pattern, yes, no answer.Way) []answer.Answer {
 	const few, fewServers = 3, 20 // each prefix needs its own exception, and a configuration has a limit of patterns
 	prefixes := slices.DeleteFunc(slices.Clone(r.Server.Locations), func(l *site.Scope) bool { return l.Exact })
@@ -61,6 +65,7 @@ func splitDotFiles(r request.Request, p *pattern.Pattern, yes, no answer.Way) []
 	twoNames, oneName := matched, matched
 	twoNames.Pattern, oneName.Pattern = r.Patterns.Compiled("/[.].*/[.]"), r.Patterns.Compiled("/[.]")
 	exempt := no(r.Narrowed(p.Unless))
+	isAboutPatterns := func(n draft.Note) bool { return strings.Contains(n.Text, "pattern") }
 	isCostly := func(a answer.Answer) bool {
 		return len(a.When.Raw) > 0 || slices.ContainsFunc(a.Notes, isAboutPatterns)
 	}
@@ -76,8 +81,6 @@ func splitDotFiles(r request.Request, p *pattern.Pattern, yes, no answer.Way) []
 	}
 	return slices.Concat(below, exempt, yes(oneName), no(r))
 }
-
-func isAboutPatterns(n draft.Note) bool { return strings.Contains(n.Text, "pattern") }
 
 // failsToJoin reports whether a way has a pattern that cannot be joined with the request's.
 func failsToJoin(r request.Request, w answer.Way) bool {
@@ -111,11 +114,12 @@ func splitPlain(r request.Request, p *pattern.Pattern, hasZones bool, yes, no, u
 		yes, hasZones = func(r request.Request) []answer.Answer { return matches(r.Captured(p, tmpl.LostCapture)) }, false // a capture may have the prefix
 	}
 	zone := r.ZonePaths()
+	beginsZone := func(h pattern.Head) bool { return h.Open && strings.HasPrefix(r.Zone, h.Text) }
 	switch {
 	case beginsAll(p, r.Zone):
 		r.Found.Doubts.AddUnseen(p)
 		return yes(capturedTail(r, p, r.Zone, tmpl.Rest))
-	case hasZones && !slices.ContainsFunc(p.Heads, func(h pattern.Head) bool { return h.Open && strings.HasPrefix(r.Zone, h.Text) }), !r.Patterns.Overlap(zone, r.Pattern, p):
+	case hasZones && !slices.ContainsFunc(p.Heads, beginsZone), !r.Patterns.Overlap(zone, r.Pattern, p):
 		return no(r)
 	}
 	always := r.Patterns.Covers(p, zone, r.Pattern)
@@ -147,13 +151,14 @@ func splitPlain(r request.Request, p *pattern.Pattern, hasZones bool, yes, no, u
 }
 
 // matchesAtEitherPrefix reports whether only the prefix of a request's path has changed, and a pattern does not depend on that.
+// Needed by: location ^~ /a/ { rewrite ^/a/(.*) /b/$1 last; } location ~ \.js$ { expires 1h; }
 func matchesAtEitherPrefix(r request.Request, p *pattern.Pattern) bool {
 	lead, keepsRest := strings.CutSuffix(strings.Replace(r.URI, tmpl.Path, r.Zone+tmpl.Rest, 1), tmpl.Rest)
 	hasNewPrefix := keepsRest && tmpl.IsFixed(lead) && strings.HasSuffix(lead, "/")
 	return hasNewPrefix && !r.IsIndex && !r.IsTrial && request.TestsOnlyRest(r.Patterns, p, lead) && request.TestsOnlyRest(r.Patterns, p, r.Zone)
 }
 
-// isKnownToMiss reports whether a pattern has not matched the client's path, and so does not match the present one.
+// isKnownToMiss reports whether a pattern has not matched the client's path, and so does not match the current one.
 func isKnownToMiss(r request.Request, p *pattern.Pattern) bool {
 	if !slices.Contains(r.Missed, p.Source) {
 		return false

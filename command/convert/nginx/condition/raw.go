@@ -12,29 +12,11 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 )
 
-// compareRaw is compare for a raw part of the request. An expression that no list stands for costs only the values that it may match.
-func compareRaw(r request.Request, part string, t site.Test, yes, no, unsure answer.Way) []answer.Answer {
-	if list := r.Conv.ListOf(t); list != nil {
-		passes := func(r request.Request) []answer.Answer { return yes(r.RawCaptured(part, t)) }
-		return byRaw(r, []branch{{part, list, passes}}, no, unsure)
-	}
-	withoutMatch := no
-	if t.IsNegated {
-		withoutMatch = yes
-	}
-	return byRaw(r, []branch{{part, request.DoubtfulValues(t), unsure}}, withoutMatch, unsure)
-}
-
 // branch is for the requests in which a part passes a list.
 type branch struct {
 	part string
 	list draft.List
 	way  answer.Way // nil: they go on like those that take no branch
-}
-
-// ExceptMethods follows the requests that have none of some methods, and then the others.
-func ExceptMethods(r request.Request, methods draft.List, then, otherwise answer.Way) []answer.Answer {
-	return byRaw(r, []branch{{draft.Method, methods.Not(), then}}, otherwise, then)
 }
 
 // byRaw follows the requests of each branch, and then the others. A request takes the first branch that it passes.
@@ -88,10 +70,36 @@ func byRaw(r request.Request, branches []branch, otherwise, unsure answer.Way) (
 	return append(answers, otherwise(r)...)
 }
 
-// A flag is a variable that gets only fixed values, and that only an if looks at. An if that sets a flag does not split
-// the requests, since each such line would double the routes. The flag keeps its condition until it is tested.
+// compareRaw is ByTest for a raw part of the request. An expression that no list stands for costs only the values that it may match.
+func compareRaw(r request.Request, part string, t site.Test, yes, no, unsure answer.Way) []answer.Answer {
+	if list := r.Conv.ListOf(t); list != nil {
+		passes := func(r request.Request) []answer.Answer { return yes(r.RawCaptured(part, t)) }
+		return byRaw(r, []branch{{part, list, passes}}, no, unsure)
+	}
+	withoutMatch := no
+	if t.IsNegated {
+		withoutMatch = yes
+	}
+	return byRaw(r, []branch{{part, request.DoubtfulValues(t), unsure}}, withoutMatch, unsure)
+}
 
-// SetsFlags reports whether an if does nothing but set flags.
+// ExceptMethods follows the requests that have none of some methods, and then the others.
+func ExceptMethods(r request.Request, methods draft.List, then, otherwise answer.Way) []answer.Answer {
+	return byRaw(r, []branch{{draft.Method, methods.Not(), then}}, otherwise, then)
+}
+
+// BySwitch follows the requests that arrive while a switch has one of some states, and then the others.
+func BySwitch(r request.Request, st *site.Step, part string, states draft.List, then, otherwise, unsure answer.Way) []answer.Answer {
+	const advice = "each agent looks for this file on its own machine: when you create or remove it, do so on every machine, and keep it out of /tmp, which the systemd unit hides"
+	r.Conv.Log.Remark(st.Directive, advice)
+	if SetsFlags(r, st) {
+		return otherwise(WithSettings(r, st, part, states))
+	}
+	return byRaw(r, []branch{{part, states, then}}, otherwise, unsure)
+}
+
+// SetsFlags reports whether an if does nothing but set flags: variables that get only fixed values, and that only an if looks at. Such
+// an if does not split the requests, since each would double the routes. The flag keeps its condition until it is tested.
 func SetsFlags(r request.Request, st *site.Step) bool {
 	isOther := func(d *site.Directive) bool {
 		name := tmpl.NameOf(d.Arg(0))
@@ -109,11 +117,9 @@ func WithSettings(r request.Request, st *site.Step, part string, list draft.List
 		name := tmpl.NameOf(d.Arg(0))
 		settings := &request.FlagSetting{Setting: request.Setting{Part: part, List: list, Value: d.Arg(1)}, Earlier: r.Settings[name]}
 		r = r.Set(name, baseValue(r, name))
-		r.Settings = maps.Clone(r.Settings)
-		if r.Settings == nil {
-			r.Settings = map[string]*request.FlagSetting{}
-		}
-		r.Settings[name] = settings
+		all := map[string]*request.FlagSetting{}
+		maps.Copy(all, r.Settings)
+		all[name], r.Settings = settings, all
 	}
 	return r
 }
@@ -167,14 +173,4 @@ func BySettings(r request.Request, name string, settings []request.Setting, t si
 		return unsure(r)
 	}
 	return byRaw(r, branches, otherwise, unsure)
-}
-
-// BySwitch follows the requests that arrive while a switch has one of some states, and then the others.
-func BySwitch(r request.Request, st *site.Step, part string, states draft.List, then, otherwise, unsure answer.Way) []answer.Answer {
-	const advice = "each agent looks for this file on its own machine: when you create or remove it, do so on every machine, and keep it out of /tmp, which the systemd unit hides"
-	r.Conv.Log.Remark(st.Directive, advice)
-	if SetsFlags(r, st) {
-		return otherwise(WithSettings(r, st, part, states))
-	}
-	return byRaw(r, []branch{{part, states, then}}, otherwise, unsure)
 }

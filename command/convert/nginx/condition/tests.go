@@ -57,7 +57,7 @@ func ByTest(r request.Request, value string, t site.Test, yes, no, unsure answer
 	return compareByLead(r, value, t, yes, no, unsure)
 }
 
-// compareByLead is compare for a template that begins with a text, as the key "$flag:$uri" does once the flag is known.
+// compareByLead is ByTest for a template that begins with a text, as the key "$flag:$uri" does once the flag is known.
 func compareByLead(r request.Request, value string, t site.Test, yes, no, unsure answer.Way) []answer.Answer {
 	lead, _, _ := strings.Cut(value, "${")
 	switch {

@@ -18,7 +18,8 @@ import (
 // get a denial, which the proxy applies to all their names. A condition on the target leaves the other requests their answers.
 
 // DenyIdleScripts adds the denials to the answers of a server's zones.
-func DenyIdleScripts(patterns *pattern.Comparer, zones []*draft.Zone, answers [][]answer.Answer) {
+// Needed by: index index.php; location ~ ^/uploads/.*\.php$ { } location ~ \.php$ { include fastcgi.conf; fastcgi_pass php:9000; }
+func DenyIdleScripts(zones []*draft.Zone, answers [][]answer.Answer) {
 	var endings, running []string
 	byPrefix := map[string][]answer.Answer{}
 	for i, z := range zones {
@@ -60,6 +61,16 @@ func findsScriptsByClientsPath(a answer.Answer, ending string) bool {
 		return testsPathInfoToo(a.From) && a.Patterns.Overlap(a.ZonePaths(), a.Pattern, request.WithPathInfo)
 	}
 	return true
+}
+
+// testsPathInfoToo reports whether a location for scripts looks for the file "/a.php/b.php". Otherwise nginx lets PHP run "/a.php" for that path.
+func testsPathInfoToo(s *site.Scope) bool {
+	d := s.Last("fastcgi_split_path_info")
+	splits := d != nil && answer.SplitOf(d) != nil && answer.SplitOf(d).Matches("/a.php/b")
+	return slices.ContainsFunc(slices.Concat(s.Own["try_files"], s.Own["if"]), func(test *site.Directive) bool {
+		isOfFile := test.Name == "try_files" || strings.HasSuffix(test.Arg(0), "-f") || strings.HasSuffix(test.Arg(0), "-e")
+		return isOfFile && (!splits || !slices.ContainsFunc(answer.TestedNames(test), s.EndsInScriptName))
+	})
 }
 
 // denialFor returns the denial for an answer's idle scripts with an ending. isFoundNearby says that a route of its zone finds such scripts by the client's path.
@@ -157,6 +168,13 @@ func hasIdleScripts(a answer.Answer, ending string, earlier []answer.Answer) boo
 		return false
 	}
 	return !getsNoScripts(a, named, earlier)
+}
+
+// getsNoScripts reports whether one of the answers before a runs or rejects all of its paths that name a script, whenever a's condition holds.
+func getsNoScripts(a answer.Answer, named *pattern.Pattern, earlier []answer.Answer) bool {
+	return slices.ContainsFunc(earlier, func(o answer.Answer) bool {
+		return (o.Status >= 400 || o.RunsNamedScript()) && o.When.Covers(a.When) && a.Patterns.Covers(o.Pattern, a.ZonePaths(), a.Pattern, named)
+	})
 }
 
 // getsOtherNames reports whether an answer also gets the requests for its scripts' directories, and those with PATH_INFO.

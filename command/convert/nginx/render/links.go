@@ -82,11 +82,10 @@ func (w *Renderer) addWellKnownScripts(a *answer.Answer) {
 		w.wellKnownDirs[a.Root] = dirs
 	}
 	for _, script := range a.Scripts {
-		if !answer.IsInEveryDirectory(script) {
-			continue
-		}
-		for _, dir := range dirs {
-			a.Scripts = append(slices.Clip(a.Scripts), dir+script)
+		if answer.IsInEveryDirectory(script) {
+			for _, dir := range dirs {
+				a.Scripts = append(slices.Clip(a.Scripts), dir+script)
+			}
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// Renderer turns the answers of a server into rules, once all its requests have been followed.
+// Renderer turns answers into rules, and remembers what it has read from the disk for them.
 type Renderer struct {
 	conv *request.Conversion
 
@@ -25,7 +25,6 @@ type Renderer struct {
 	filesSeen     int                 // entries that the search for links has read
 }
 
-// New returns that of a conversion.
 func New(conv *request.Conversion) *Renderer {
 	return &Renderer{conv: conv, links: map[string][]string{}, wellKnownDirs: map[string][]string{}}
 }
@@ -37,6 +36,7 @@ func (w *Renderer) Render(a answer.Answer) *draft.Rule {
 	}
 	a.FitNewPaths()
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.Files)
+	// Needed by: location /a/ { proxy_pass http://app/b; }
 	if answer.RestInName.MatchString(templates) { // {rest} would begin a segment
 		if p := w.conv.Patterns.Capturing(a.Zone, a.Pattern); p != nil && !tmpl.Capture.MatchString(templates) {
 			a = a.WithRestAsCapture(p)
@@ -44,7 +44,7 @@ func (w *Renderer) Render(a answer.Answer) *draft.Rule {
 			return w.refuse(a, tmpl.Unknown("uri"))
 		}
 	}
-	if found := answer.TargetCapture.FindString(a.Rewrite + fmt.Sprint(a.Files)); found != "" {
+	if found := answer.TargetCapture.FindString(a.Rewrite + fmt.Sprint(a.Files)); found != "" { // Needed by: location / { if ($request_uri ~ ^/a/(.*)) { proxy_pass http://app/$1; } }
 		return w.refuse(a, tmpl.Unknown(found[len("${target"):len(found)-1]))
 	}
 	if a.Location != "" {
@@ -110,8 +110,8 @@ func (w *Renderer) renderFiles(a *answer.Answer) {
 	for _, f := range slices.DeleteFunc(slices.Clone(a.Files), answer.Candidate.IsSource) {
 		isBelow := func() bool {
 			rest, ok := strings.CutPrefix(f.Path, root)
-			// With scripts the root has to stay, so a capture without a first slash finds nothing.
-			return ok && (strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, tmpl.Path) || beginsWithSlash(w.conv.Patterns, a.Pattern, rest) || a.Scripts != nil && strings.HasPrefix(rest, "${"))
+			keepsRoot := a.Scripts != nil && strings.HasPrefix(rest, "${") // scripts need it, so a capture without a first slash finds nothing
+			return ok && (beginsWithSlash(w.conv.Patterns, a.Pattern, rest) || keepsRoot)
 		}
 		for !f.IsScript && root != "" && !isBelow() {
 			root = strings.TrimSuffix(path.Dir(root), "/")
@@ -154,6 +154,12 @@ func (w *Renderer) renderFiles(a *answer.Answer) {
 	default:
 		a.Try = try
 	}
+}
+
+// beginsWithSlash reports whether a template always begins with a slash. Its captures are those of p.
+func beginsWithSlash(patterns *pattern.Comparer, p *pattern.Pattern, template string) bool {
+	n, values := answer.LeadingCapture(patterns, p, template)
+	return strings.HasPrefix(template, "/") || strings.HasPrefix(template, tmpl.Path) || n > 0 && patterns.Covers(patterns.Prefix("/x/"), values)
 }
 
 // hasUsualIndex reports whether a route finds a directory's index without the option index. Without that option, the
@@ -209,49 +215,8 @@ func renderScripts(a *answer.Answer, try []string) []string {
 	return []string{draft.NeverServed}
 }
 
-// isException reports whether an answer with a pattern lets requests pass that a later one would stop.
-func isException(answers []answer.Answer) bool {
-	for i, a := range answers {
-		stops := func(later answer.Answer) bool {
-			return later.Status != 0 && later.Status != a.Status || !a.Include(later.Guards)
-		}
-		if a.Pattern != nil && a.Status < 400 && slices.ContainsFunc(answers[i+1:], stops) {
-			return true
-		}
-	}
-	return false
-}
-
-// RuleForDoubts reports a server's doubts. If such paths could avoid a rule among the answers of its zones, it returns
-// one that rejects them.
-func (w *Renderer) RuleForDoubts(s *site.Server, answers [][]answer.Answer) *draft.Rule {
-	const longest = 3500
-	all := w.conv.FindingsOf(s).Doubts
-	if all.First == nil {
-		return nil
-	}
-	outcome, rejects := "may match differently", len(all.Sources) > 0 && s.IsGuarded() && (all.IsUnseen || slices.ContainsFunc(answers, isException))
-	if rejects {
-		outcome = "gets 403 where it could avoid a rule"
-	}
-	n := site.Remark(all.First, "nginx's expressions match bytes, so a path with a rare character outside ASCII "+outcome+"; ordinary paths are not affected")
-	if all.Counts != nil {
-		n = site.Note(all.Counts, "the expression counts bytes, and a pattern counts characters, so a path outside ASCII "+outcome+": name the characters, as in [a-z0-9]{2}")
-	} else if all.Coarse != nil && rejects {
-		n = site.Note(all.Coarse, "the expression matches bytes of a rewritten path, so some ordinary paths outside ASCII get 403: name the characters, as in [a-z0-9]")
-	}
-	if w.conv.Log.Add(n); !rejects {
-		return nil
-	}
-	source := strings.Join(slices.Sorted(maps.Keys(all.Sources)), "|")
-	if len(source) > longest || w.conv.Patterns.Compiled(source) == nil {
-		source = `[^[:ascii:]]`
-		n = site.Note(all.First, "paths with a character outside ASCII are denied, because many expressions could read them differently: escape the dots that mean a dot")
-	}
-	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: w.conv.Patterns.Compiled(source), Body: draft.Body{Status: 403}, Notes: []draft.Note{n}}
-}
-
 // checkSharedScriptName reports that a route with several scripts gives all of them the SCRIPT_NAME of its first one.
+// Needed by: location /a/ { alias /b/; index index.php; try_files $uri/ /a/index.php; location ~ \.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass php:9000; } }
 func checkSharedScriptName(a *answer.Answer, name string, runsAny bool) []draft.Note {
 	n := draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name}
 	isOtherScript := func(index string) bool { return index != "index.php" && request.ScriptPath.Matches("/"+index) }
@@ -279,8 +244,45 @@ func dropBarriersThatRun(a *answer.Answer) {
 	}
 }
 
-// beginsWithSlash reports whether a template begins with one of a pattern's captures that always has a first slash.
-func beginsWithSlash(patterns *pattern.Comparer, p *pattern.Pattern, template string) bool {
-	n, values := answer.LeadingCapture(patterns, p, template)
-	return n > 0 && patterns.Covers(patterns.Prefix("/x/"), values)
+// RuleForDoubts reports a server's doubts. If such paths could avoid a rule among the answers of its zones, it returns
+// one that rejects them.
+// Needed by: location ~ ^/a.b$ { } location / { deny all; }
+func (w *Renderer) RuleForDoubts(s *site.Server, answers [][]answer.Answer) *draft.Rule {
+	const longest = 3500
+	all := w.conv.FindingsOf(s).Doubts
+	if all.First == nil {
+		return nil
+	}
+	outcome, rejects := "may match differently", len(all.Sources) > 0 && s.IsGuarded() && (all.IsUnseen || slices.ContainsFunc(answers, isException))
+	if rejects {
+		outcome = "gets 403 where it could avoid a rule"
+	}
+	n := site.Remark(all.First, "nginx's expressions match bytes, so a path with a rare character outside ASCII "+outcome+"; ordinary paths are not affected")
+	if all.Counts != nil {
+		n = site.Note(all.Counts, "the expression counts bytes, and a pattern counts characters, so a path outside ASCII "+outcome+": name the characters, as in [a-z0-9]{2}")
+	} else if all.Coarse != nil && rejects {
+		n = site.Note(all.Coarse, "the expression matches bytes of a rewritten path, so some ordinary paths outside ASCII get 403: name the characters, as in [a-z0-9]")
+	}
+	if w.conv.Log.Add(n); !rejects {
+		return nil
+	}
+	source := strings.Join(slices.Sorted(maps.Keys(all.Sources)), "|")
+	if len(source) > longest || w.conv.Patterns.Compiled(source) == nil {
+		source = `[^[:ascii:]]`
+		n = site.Note(all.First, "paths with a character outside ASCII are denied, because many expressions could read them differently: escape the dots that mean a dot")
+	}
+	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: w.conv.Patterns.Compiled(source), Body: draft.Body{Status: 403}, Notes: []draft.Note{n}}
+}
+
+// isException reports whether an answer with a pattern lets requests pass that a later one would stop.
+func isException(answers []answer.Answer) bool {
+	for i, a := range answers {
+		stops := func(later answer.Answer) bool {
+			return later.Status != 0 && later.Status != a.Status || !a.Include(later.Guards)
+		}
+		if a.Pattern != nil && a.Status < 400 && slices.ContainsFunc(answers[i+1:], stops) {
+			return true
+		}
+	}
+	return false
 }

@@ -21,11 +21,43 @@ func UnlessLostGuard(r request.Request, a Answer) Answer {
 	return a
 }
 
+// WhyLost says why a guard cannot be kept.
 func WhyLost(d *site.Directive) string {
 	if d.Name == "location" {
 		return "its regular expression has no form in RE2, so a wider one stands for it: write the pattern by hand, and each exception as a route with a lower order"
 	}
 	return site.RowOfLine(d).Differs
+}
+
+func (a Answer) accessRules() draft.Guards {
+	a.Rate = draft.Rate{}
+	return a.Guards
+}
+
+// DenyDoubleSlashes rejects the paths with two slashes in a row if "merge_slashes off" lets a server's rules see them. A route
+// reads them as one. The default server's directive counts too, since nginx reads the path before the host.
+// Needed by: merge_slashes off; location ~ // { deny all; }
+func DenyDoubleSlashes(r request.Request) []Answer {
+	for _, s := range []*site.Server{r.Listener.Fallback, r.Server} {
+		if d := s.Last("merge_slashes"); d.Arg(0) == "off" && r.Server.IsGuarded() {
+			r.When = r.When.With(draft.Target, draft.List{`~^[^?]*(/|%2[Ff]){2}`})
+			a := Deny(r, d, "their paths have two slashes in a row, which could avoid a rule: remove this route if the rules may read them as one")
+			a.At, a.Cites, a.Hint = site.Place(d), nil, "two-slashes"
+			return []Answer{a}
+		}
+	}
+	return nil
+}
+
+// DenyNames returns the answers that come before those of the default server.
+func DenyNames(r request.Request, names []site.LostName) (answers []Answer) {
+	for _, name := range names {
+		r.When.Host = "~" + name.Hosts.Source
+		a := Deny(r, name.Directive, "the server has rules, and "+name.Reason)
+		a.At, a.Cites, a.Hint = site.Place(name.Directive), nil, "other-server"
+		answers = append(answers, a)
+	}
+	return answers
 }
 
 // addRate adds limit_req. One that cannot be kept is only reported.
@@ -47,7 +79,9 @@ func addRate(r request.Request, a *Answer) {
 		if zone != nil && key == "" { // nginx does not count these requests
 			continue
 		}
-		if key != tmpl.Unknown("binary_remote_addr") && key != tmpl.Unknown("remote_addr") || requests < 1 || requests > 1e6 || burst < 0 || burst >= 1e5 || a.Rate.Requests > 0 {
+		isByAddress := key == tmpl.Unknown("binary_remote_addr") || key == tmpl.Unknown("remote_addr")
+		isInRange := requests >= 1 && requests <= 1e6 && burst >= 0 && burst < 1e5
+		if !isByAddress || !isInRange || a.Rate.Requests > 0 {
 			a.Notes = append(a.Notes, site.Note(d, "requests are not limited by this: a route has one limit, by the client's address: write rate_limit by hand if that will do"))
 			continue
 		}
@@ -72,6 +106,7 @@ func addRate(r request.Request, a *Answer) {
 }
 
 // mergeChunkedLimits gives a route the limit of its fallback's service. If it has scripts of its own, it gets the lower one.
+// Needed by: location ~ \.php$ { try_files $uri @a; fastcgi_pass unix:/s; } location @a { client_max_body_size 9m; fastcgi_pass unix:/s; }
 func (a *Answer) mergeChunkedLimits(d *site.Directive, second Answer) {
 	own, other := site.BodyLimit(a.ChunkedBody), site.BodyLimit(second.ChunkedBody)
 	if own == "" || other.IsBelow(own) {
@@ -85,6 +120,7 @@ func (a *Answer) mergeChunkedLimits(d *site.Directive, second Answer) {
 
 // CheckPageForChunkedBody reports an error_page for 413 that nginx and the route may not agree on. The route has that of the first
 // location, if it has a limit. For a chunked body, nginx takes that of the location that reads it.
+// Needed by: location / { try_files $uri @app; } location @app { error_page 413 /413.html; proxy_pass http://app; }
 func (a *Answer) CheckPageForChunkedBody() {
 	if a.Service == "" || a.ChunkedBody == draft.HighestLimit {
 		return
@@ -101,6 +137,7 @@ func (a *Answer) CheckPageForChunkedBody() {
 
 // CheckHeadersOfLimit reports a header that nginx sends with its 413, and the route does not. nginx takes those of the first
 // location, and the proxy those of the route's files.
+// Needed by: location = /a { add_header A b always; rewrite ^ /b last; } location = /b { return 204; }
 func (a *Answer) CheckHeadersOfLimit() {
 	isPreflight := slices.Equal(a.When.Raw[draft.Method], draft.List{"OPTIONS"}) // it has no body, and mostly a block with headers of its own
 	if a.MaxBody == "" || isPreflight {
@@ -142,29 +179,4 @@ func AddBuffer(r request.Request, a *Answer, pass *site.Directive) {
 		const text = "a body without Content-Length is limited to the route's buffer of %s: give this location and those that lead to it the same client_max_body_size"
 		a.ChunkedBody, a.Notes = a.Buffer, append(a.Notes, site.Note(r.Scope.Location().Directive, fmt.Sprintf(text, a.Buffer)))
 	}
-}
-
-// DenyDoubleSlashes rejects the paths with two slashes in a row if "merge_slashes off" lets a server's rules see them. A route
-// reads them as one. The default server's directive counts too, since nginx reads the path before the host.
-func DenyDoubleSlashes(r request.Request) []Answer {
-	for _, s := range []*site.Server{r.Listener.Fallback, r.Server} {
-		if d := s.Last("merge_slashes"); d.Arg(0) == "off" && r.Server.IsGuarded() {
-			r.When = r.When.With(draft.Target, draft.List{`~^[^?]*(/|%2[Ff]){2}`})
-			a := Deny(r, d, "their paths have two slashes in a row, which could avoid a rule: remove this route if the rules may read them as one")
-			a.At, a.Cites, a.Hint = site.Place(d), nil, "two-slashes"
-			return []Answer{a}
-		}
-	}
-	return nil
-}
-
-// DenyNames returns the answers that come before those of the default server.
-func DenyNames(r request.Request, names []site.LostName) (answers []Answer) {
-	for _, name := range names {
-		r.When.Host = "~" + name.Hosts.Source
-		a := Deny(r, name.Directive, "the server has rules, and "+name.Reason)
-		a.At, a.Cites, a.Hint = site.Place(name.Directive), nil, "other-server"
-		answers = append(answers, a)
-	}
-	return answers
 }

@@ -3,7 +3,6 @@ package answer
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,9 +13,6 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
-
-// Way continues a request, and returns its answers. The first that matches counts.
-type Way func(request.Request) []Answer
 
 // Answer is a rule whose options are still templates.
 type Answer struct {
@@ -55,27 +51,45 @@ type Answer struct {
 	Base            string            // the directory of scripts, as the FastCGI server sees it
 }
 
-// Candidate is a file by its whole path, or a script below the answer's base.
-type Candidate struct {
-	Path, Query string
-	IsScript    bool
-}
+// Way continues a request, and returns its answers. The first that matches counts.
+type Way func(request.Request) []Answer
 
 func newAnswer(r request.Request) Answer {
 	l := r.Scope.Location()
-	a := Answer{Patterns: r.Patterns, Found: r.Found, Zone: r.Zone, Exact: r.Exact, From: r.Scope, First: cmp.Or(r.First, l), URI: r.URI, Rule: draft.Rule{At: site.Place(l.Directive), Hint: cmp.Or(r.First, l).Hint(), Pattern: r.Pattern, When: r.When, Notes: slices.Clone(r.Notes)}}
+	a := Answer{Patterns: r.Patterns, Found: r.Found, Zone: r.Zone, Exact: r.Exact, From: r.Scope, First: cmp.Or(r.First, l), URI: r.URI}
+	a.Rule = draft.Rule{At: site.Place(l.Directive), Hint: a.First.Hint(), Pattern: r.Pattern, When: r.When, Notes: slices.Clone(r.Notes)}
 	a.IsRewritten, a.MaxBody = r.Cause != nil && r.Cause.Name == "rewrite", string(r.MaxBody)
-	if a.Cites = []draft.Place{site.Place(cmp.Or(r.First, l).Directive)}; r.Condition != nil && l == r.Server.Scope {
+	if a.Cites = []draft.Place{site.Place(a.First.Directive)}; r.Condition != nil && l == r.Server.Scope {
 		a.Cites = []draft.Place{site.Place(r.Condition)}
 	} else if r.Condition != nil {
 		a.Cites = append(a.Cites, site.Place(r.Condition))
 	}
-	if r.Zone != "/" && (a.Hint == "" || a.Hint == "/" || r.Exact && l.Regex != nil) && (l != r.Server.Scope || r.Condition == nil) {
+	lacksOwnName := a.Hint == "" || a.Hint == "/" || r.Exact && l.Regex != nil
+	if r.Zone != "/" && lacksOwnName && (l != r.Server.Scope || r.Condition == nil) {
 		a.Hint = r.Zone
 	}
 	for s := r.Scope; s != r.Server.Scope; s = s.Parent {
 		a.Notes = append(a.Notes, s.Notes...)
 	}
+	return a
+}
+
+// Begin returns the answer of a request that reaches files or a service.
+func Begin(r request.Request, guards draft.Guards) Answer {
+	a := newAnswer(r)
+	a.Guards, a.LocationRoot, a.RootKeepsSlash = guards, r.Root(), r.RootKeepsSlash()
+	addRate(r, &a)
+	if r.Scope.HandlerInForce() == nil || site.PassesToFastCGI(r.Scope.Location()) {
+		a.Notes = append(a.Notes, checkHeadersByQuery(r)...)
+	}
+	return a
+}
+
+// findNoFile returns an answer without candidates, whose requests get 404. A route with respond would count as an access
+// rule, and also reject other requests that lead to its paths.
+func findNoFile(r request.Request, guards draft.Guards) Answer {
+	a := Begin(r, guards)
+	a.Dir, a.Hint = tmpl.FixedDir(r.Root()+"/"), a.Hint+"-missing"
 	return a
 }
 
@@ -89,9 +103,6 @@ func Respond(r request.Request, status int) Answer {
 func Deny(r request.Request, d *site.Directive, reason string) Answer {
 	return Respond(r.With(site.DenialNote(d, reason)), 403)
 }
-
-// ZonePaths returns the pattern for the paths that begin with the zone.
-func (a Answer) ZonePaths() *pattern.Pattern { return a.Patterns.Prefix(a.Zone) }
 
 // Denied returns a refusal for the requests of an answer that cannot be kept.
 func (a Answer) Denied(d *site.Directive, reason string) Answer {
@@ -108,22 +119,56 @@ func Unable(r request.Request, d *site.Directive, reason string) Answer {
 	return Respond(r.With(site.Note(d, "requests get 501: "+reason)), NotKept)
 }
 
-// RemoveRetryAfter keeps the proxy from asking clients to come back in a second, as it does with each 503 of its own.
-func (a *Answer) RemoveRetryAfter() {
-	if name := request.HeaderName(a.Response, "Retry-After"); a.Status == 503 && a.Response[name] == "" {
-		headers := map[string]string{name: ""}
-		maps.Copy(headers, a.Response)
-		a.Response = headers
+// EndCycle answers a request that nginx has given too many new locations.
+func EndCycle(r request.Request) []Answer {
+	a := Respond(r, 500)
+	a.EndsCycle = true
+	return []Answer{a}
+}
+
+// DenyUnjoined rejects the requests that may get a choice, where p is the first of its patterns that they cannot be tested for.
+// Needed by: location ~ a.*b { location ~ c.*d { deny all; } }
+func DenyUnjoined(r request.Request, first request.Choice, p *pattern.Pattern) Answer {
+	l, own := first.Location, first.Patterns[len(first.Patterns)-1]
+	r.Scope, r.Pattern = l, r.Patterns.Both(r.ZonePaths(), p, own)
+	if r.Pattern == nil && p.Anchored {
+		r.Pattern = pattern.Below(p.Lead, own)
 	}
+	if r.Pattern != nil {
+		return Deny(r, l.Directive, "the location's pattern cannot be joined with that of the one around it: write one for both by hand")
+	}
+	r.Pattern = p
+	return Deny(r, l.Parent.Directive, fmt.Sprintf("the pattern of line %d cannot be joined with this one: write one for both by hand", l.Directive.Line))
+}
+
+func (a Answer) ZonePaths() *pattern.Pattern { return a.Patterns.Prefix(a.Zone) }
+
+// IsError reports whether clients get an error, and not for lack of a translation.
+func (a Answer) IsError() bool { return a.Status >= 400 && a.Status != NotKept }
+
+// AreAlike reports whether two statuses count as the same, as 403 and 404 do.
+func AreAlike(a, b int) bool { return a == b || (a == 403 || a == 404) && (b == 403 || b == 404) }
+
+func (a Answer) HasCondition() bool { return draft.Key(a.When) != draft.Key(draft.When{}) }
+
+// IsLike reports whether two answers become the same route.
+func (a Answer) IsLike(other Answer) bool {
+	return draft.Key(a.Body, a.OwnHeaders) == draft.Key(other.Body, other.OwnHeaders) && slices.Equal(a.Files, other.Files)
+}
+
+// DiffersFrom reports whether a client can tell a refusal from another answer.
+func (a Answer) DiffersFrom(other Answer) bool {
+	return !AreAlike(a.Status, other.Status) || len(LostHeaders(a, other)) > 0
 }
 
 var (
-	TargetCapture     = regexp.MustCompile(`\$\{target\d\}`)
-	RestInName        = regexp.MustCompile(`[^/=?]\$\{rest\}`)
+	TargetCapture     = regexp.MustCompile(`\$\{target\d\}`)   // finds a capture of $request_uri
+	RestInName        = regexp.MustCompile(`[^/=?]\$\{rest\}`) // finds a rest that does not begin a segment
 	beginsWithCapture = regexp.MustCompile(`^\$\{(target)?\d+\}`)
-	Lifetime          = regexp.MustCompile(`max-age=[1-9]`)
+	Lifetime          = regexp.MustCompile(`max-age=[1-9]`) // finds one in Cache-Control
 )
 
+// WithRestAsCapture writes the rest of the path as the first capture of p.
 func (a Answer) WithRestAsCapture(p *pattern.Pattern) Answer {
 	replace := strings.NewReplacer(tmpl.Rest, "${1}").Replace
 	a.Pattern, a.Location, a.Rewrite, a.Files = p, replace(a.Location), replace(a.Rewrite), slices.Clone(a.Files)
@@ -148,6 +193,7 @@ func Placeholders(template string) string {
 	})
 }
 
+// RenderLocation returns the location of a redirect as a route writes it.
 func (a *Answer) RenderLocation() string {
 	path, query := tmpl.CutQuery(a.Location)
 	own, keeps := tmpl.OwnQuery(query)
@@ -170,36 +216,4 @@ func (a *Answer) RenderLocation() string {
 		path += "?"
 	}
 	return strings.NewReplacer(tmpl.Host, "{host}", tmpl.Target, "{target}", tmpl.Query, "{query}").Replace(Placeholders(path + query))
-}
-
-// IsSource reports whether a candidate would send the source of a script, which the proxy never does.
-func (f Candidate) IsSource() bool { return !f.IsScript && strings.HasSuffix(f.Path, ".php") }
-
-// SlashAfter returns a name in a directory, with the directory's final slash if that has one.
-func (a *Answer) SlashAfter(dir, name string) string {
-	if strings.HasSuffix(dir, "/") || a.RootKeepsSlash {
-		return tmpl.JoinFile("/", name)
-	}
-	return name
-}
-
-// EndCycle answers a request that has exceeded maxHops.
-func EndCycle(r request.Request) []Answer {
-	a := Respond(r, 500)
-	a.EndsCycle = true
-	return []Answer{a}
-}
-
-// DenyUnjoined rejects the requests that may get a choice, where p is the first of its patterns that they cannot be tested for.
-func DenyUnjoined(r request.Request, first request.Choice, p *pattern.Pattern) Answer {
-	l, own := first.Location, first.Patterns[len(first.Patterns)-1]
-	r.Scope, r.Pattern = l, r.Patterns.Both(r.ZonePaths(), p, own)
-	if r.Pattern == nil && p.Anchored {
-		r.Pattern = pattern.Below(p.Lead, own)
-	}
-	if r.Pattern != nil {
-		return Deny(r, l.Directive, "the location's pattern cannot be joined with that of the one around it: write one for both by hand")
-	}
-	r.Pattern = p
-	return Deny(r, l.Parent.Directive, fmt.Sprintf("the pattern of line %d cannot be joined with this one: write one for both by hand", l.Directive.Line))
 }

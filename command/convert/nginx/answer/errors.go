@@ -15,6 +15,7 @@ import (
 )
 
 // WithMethodNotes reports that nginx turns the request for an error page into a GET, unless that is a named location.
+// Needed by: error_page 404 =200 /index.html;
 func WithMethodNotes(d *site.Directive, answers []Answer) []Answer {
 	target, _ := site.PageOf(d)
 	for i, a := range answers {
@@ -30,6 +31,7 @@ func WithMethodNotes(d *site.Directive, answers []Answer) []Answer {
 }
 
 // WithStatusNotes reports that "=200" also replaces the status of a page that an application or a return responds with.
+// Needed by: error_page 404 =200 /a; location = /a { proxy_pass http://app; }
 func WithStatusNotes(d *site.Directive, answers []Answer) []Answer {
 	_, status := site.PageOf(d)
 	for i, a := range answers {
@@ -41,11 +43,12 @@ func WithStatusNotes(d *site.Directive, answers []Answer) []Answer {
 	return answers
 }
 
-// withPageForMissing gives a route the error page of its last fallback, if that has one. A message about its own page names d.
-func (a Answer) withPageForMissing(d *site.Directive, page string) Answer {
+// withPageForMissing gives a route the error page of its last fallback, if that has one.
+// Needed by: error_page 404 /404.html; error_page 502 /50x.html; location ~ \.php$ { try_files $uri =404; fastcgi_pass unix:/s; }
+func (a Answer) withPageForMissing(r request.Request, d *site.Directive, page string) Answer {
 	if page != "" && a.ErrorPage != "" && a.ErrorPage != page {
 		const text = "a route has one error_page, so %s is not sent when the service fails. The route has %s: copy this line's page there as 502.html, 503.html and 504.html"
-		a.Notes = append(a.Notes, site.Note(d, fmt.Sprintf(text, a.ErrorPage, page)))
+		a.Notes = append(a.Notes, site.Note(cmp.Or(r.Scope.ErrorPage(502), d), fmt.Sprintf(text, a.ErrorPage, page)))
 	}
 	a.ErrorPage = cmp.Or(page, a.ErrorPage)
 	return a
@@ -64,18 +67,21 @@ func FileOfPage(r request.Request, pages []Answer) string {
 
 // CheckPage reports if the location of an error's page responds with another status, adds a header, or has rules that the request has not
 // passed. The proxy sends such a page without asking its route.
+// Needed by: error_page 404 /404.html; location = /404.html { return 302 /a; }
 func CheckPage(r request.Request, d *site.Directive, status int, pages []Answer) []draft.Note {
 	for _, page := range pages {
+		hasPassedLogin := page.Login == r.Passed.Login && (r.Passed.SkipFrom == nil || slices.Equal(page.SkipFrom, r.Passed.SkipFrom))
 		switch {
-		case page.Login != draft.Login{} && (page.Login != r.Passed.Login || r.Passed.SkipFrom != nil && !slices.Equal(page.SkipFrom, r.Passed.SkipFrom)):
+		case page.Login != draft.Login{} && !hasPassedLogin:
 			return []draft.Note{site.Note(d, "a client that has not logged in gets the error itself, where nginx asks for the login of the page: give the page a location without one")}
 		case !AreAlike(status, 403) && !r.Passed.Include(draft.Guards{Allow: page.Allow, Deny: page.Deny}):
 			return []draft.Note{site.Note(d, "every client gets the error itself, where nginx applies the address rules of the page: give the page a location with allow all")}
 		case page.Status >= 300 && page.Status != NotKept && !AreAlike(status, page.Status):
 			return []draft.Note{site.Note(d, fmt.Sprintf("the client gets the error itself, where nginx responds to the request for the page with %d, by line %d", page.Status, page.At.Line))}
 		}
-		if notes := lostPageHeaders(d, r.Scope, page.From); notes != nil {
-			return notes
+		// Needed by: error_page 404 /404.html; location = /404.html { add_header A b always; }
+		if header := firstLostHeader(page.From, r.Scope); header != nil {
+			return []draft.Note{site.Note(d, "the page lacks its own "+header.Arg(0)+" in some locations, since it gets the headers of their routes: add it there")}
 		}
 	}
 	if target, _ := site.PageOf(d); strings.HasPrefix(target, "@") && FileOfPage(r, pages) != "" && !AreAlike(status, 404) && status != 405 {
@@ -84,28 +90,28 @@ func CheckPage(r request.Request, d *site.Directive, status int, pages []Answer)
 	return nil
 }
 
-// lostPageHeaders reports if the location of an error page always adds a header that the location of the error does not.
-func lostPageHeaders(d *site.Directive, own, page *site.Scope) []draft.Note {
-	if header := firstLostHeader(page, own); header != nil {
-		return []draft.Note{site.Note(d, "the page lacks its own "+header.Arg(0)+" in some locations, since it gets the headers of their routes: add it there")}
+// ownStatuses are the errors that the proxy makes itself.
+var ownStatuses = []string{"400", "401", "403", "404", "405", "408", "413", "414", "429", "431", "500", "501", "502", "503", "504"}
+
+// AddStatusPages gives a route a template for error pages, unless a location protects another file that it stands for.
+// Needed by: error_page 404 /404.html; location = /500.html { deny all; }
+func (a *Answer) AddStatusPages(r request.Request, d *site.Directive, template string) {
+	target, _ := site.PageOf(d)
+	target = path.Join("/", target) // it may name a location
+	own := r.Server.LocationOf(target)
+	for _, status := range ownStatuses {
+		name := strings.Replace(path.Base(template), "{status}", status, 1)
+		l := r.Server.LocationOf(path.Join(path.Dir(target), name))
+		isOwnLogin := func(name string) bool { return l.IsOn(name) && l.Last(name) != own.Last(name) }
+		denies := l.Holder("allow") != own.Holder("allow") && slices.ContainsFunc(l.All("allow"), func(d *site.Directive) bool { return d.Name == "deny" })
+		if denies || isOwnLogin("auth_basic") || isOwnLogin("auth_request") {
+			a.Notes = append(slices.Clip(a.Notes), site.Note(d, "the page is left out, because error_page would also send "+name+", which has rules: move the page to another directory"))
+			return
+		}
 	}
-	return nil
+	a.ErrorPage = template
 }
 
-// firstLostHeader returns an add_header that one scope sends with errors and another does not, or nil.
-func firstLostHeader(having, lacking *site.Scope) *site.Directive {
-	for _, header := range having.All("add_header") {
-		isSame := func(o *site.Directive) bool {
-			return o.Arg(2) == "always" && strings.EqualFold(o.Arg(0), header.Arg(0)) && o.Arg(1) == header.Arg(1)
-		}
-		if isSame(header) && !slices.ContainsFunc(lacking.All("add_header"), isSame) {
-			return header
-		}
-	}
-	return nil
-}
-
-// Redirect sends the client to a location.
 func Redirect(r request.Request, d *site.Directive, status int, location string) []Answer {
 	if strings.HasPrefix(location, "//") && r.Scope.Last("absolute_redirect").Arg(0) != "off" { // for nginx, it is a path
 		location = tmpl.Scheme + "://" + r.HostHeader() + location
@@ -139,33 +145,13 @@ func Redirect(r request.Request, d *site.Directive, status int, location string)
 	return []Answer{UnlessLostGuard(r, a)}
 }
 
-// ownStatuses are the errors that the proxy makes itself.
-var ownStatuses = []string{"400", "401", "403", "404", "405", "408", "413", "414", "429", "431", "500", "501", "502", "503", "504"}
-
-// AddStatusPages gives a route a template for error pages, unless a location protects another file that it stands for.
-func (a *Answer) AddStatusPages(r request.Request, d *site.Directive, template string) {
-	target, _ := site.PageOf(d)
-	target = path.Join("/", target) // it may name a location
-	own := r.Server.LocationOf(target)
-	for _, status := range ownStatuses {
-		name := strings.Replace(path.Base(template), "{status}", status, 1)
-		l := r.Server.LocationOf(path.Join(path.Dir(target), name))
-		isOwnLogin := func(name string) bool { return l.IsOn(name) && l.Last(name) != own.Last(name) }
-		denies := l.Holder("allow") != own.Holder("allow") && slices.ContainsFunc(l.All("allow"), func(d *site.Directive) bool { return d.Name == "deny" })
-		if denies || isOwnLogin("auth_basic") || isOwnLogin("auth_request") {
-			a.Notes = append(slices.Clip(a.Notes), site.Note(d, "the page is left out, because error_page would also send "+name+", which has rules: move the page to another directory"))
-			return
-		}
-	}
-	a.ErrorPage = template
-}
-
 var (
 	schemeAndHost   = regexp.MustCompile(`^[^/]*//[^/]*?(/|\$\{(path|\d+)\}|$)`)
 	markBeforeSlash = regexp.MustCompile(`\$\{(path|rest|\d+)\}/`)
 )
 
 // checkRedirectSlashes is request.CheckSlashes for the location of a redirect, without its query.
+// Needed by: rewrite ^/a(.*) https://b.test$1;
 func checkRedirectSlashes(r request.Request, d *site.Directive, location string) request.Request {
 	target := r
 	target.URI = schemeAndHost.ReplaceAllString(location, "$1")

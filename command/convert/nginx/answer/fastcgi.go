@@ -27,21 +27,6 @@ var ownParams = strings.Fields(`CONTENT_LENGTH=$content_length CONTENT_TYPE=$con
 	REQUEST_URI=$request_uri SERVER_ADDR=$server_addr SERVER_NAME=$host SERVER_PORT=$server_port SERVER_PROTOCOL=$server_protocol
 	GATEWAY_INTERFACE=CGI/1.1 HTTP_PROXY= REDIRECT_STATUS=200 SERVER_SOFTWARE=nginx/$nginx_version SERVER_SOFTWARE=nginx`)
 
-// paramFor is param for a request. It passes over a line with if_not_empty that adds nothing to the one before it.
-func paramFor(r request.Request, name string) (found *site.Directive) {
-	value := ""
-	for _, d := range r.Scope.All("fastcgi_param") {
-		if d.Arg(0) != name {
-			continue
-		}
-		own := r.Settled(r.Expand(d.Arg(1)))
-		if isSkipped := d.Arg(2) == "if_not_empty" && found != nil && (own == "" || own == value); !isSkipped {
-			found, value = d, own
-		}
-	}
-	return found
-}
-
 // AddScript adds the script for a request's present path, or returns why it cannot.
 func AddScript(r request.Request, a *Answer, filename *site.Directive) (problem string) {
 	if strings.HasSuffix(r.Settled(r.URI), "/") && request.ScriptEnd.FindString(r.Settled(r.URI)) == "" {
@@ -71,12 +56,10 @@ func AddScript(r request.Request, a *Answer, filename *site.Directive) (problem 
 		a.Notes = append(a.Notes, notes...)
 	}
 	scripts := []string{script}
-	if isOneForAll := tmpl.IsFixed(r.Settled(file)) && !tmpl.IsFixed(r.Settled(r.URI)); isOneForAll && !strings.Contains(r.Lead(r.URI), script) {
-		a.RunsOtherScript = true
-	}
-	if tries := r.Scope.Own["try_files"]; tries != nil && tmpl.IsFixed(file) && slices.Contains(tries[0].Args, r.URI) && !strings.HasSuffix(file, r.URI) {
-		a.RunsOtherScript = true
-	}
+	tries := r.Scope.Own["try_files"]
+	isOneForAll := tmpl.IsFixed(r.Settled(file)) && !tmpl.IsFixed(r.Settled(r.URI)) && !strings.Contains(r.Lead(r.URI), script)
+	testsOtherFile := tries != nil && tmpl.IsFixed(file) && slices.Contains(tries[0].Args, r.URI) && !strings.HasSuffix(file, r.URI)
+	a.RunsOtherScript = a.RunsOtherScript || isOneForAll || testsOtherFile
 	if script == "" {
 		if problem := problemOfSplit(r); problem != "" && strings.Contains(filename.Arg(1), "fastcgi_script_name") {
 			return problem
@@ -88,10 +71,8 @@ func AddScript(r request.Request, a *Answer, filename *site.Directive) (problem 
 			a.Notes = append(a.Notes, site.Note(d, "a directory runs its index.php instead: give it an exact route with a rewrite to this script"))
 		}
 		if name != tmpl.Path && !r.Patterns.Covers(request.ScriptPath, r.PresentPaths()...) {
-			return "the route would also send files that are no scripts: move fastcgi_pass into a location for \\.php$"
+			return "the route would also send files that are no scripts" + request.GiveScriptsALocation
 		}
-	}
-	if script == "" {
 		a.Notes = slices.Concat(a.Notes, checkScriptNames(r, base, name), checkScriptSlash(r, filename, base, name))
 	} else if a.Scripts == nil {
 		addScriptName(r, a, script)
@@ -132,6 +113,7 @@ func wildcardScripts(r request.Request) []string {
 	return nil
 }
 
+// AddParams translates fastcgi_param, except for the variables that name the script.
 func AddParams(r request.Request, a *Answer) {
 	if a.Params == nil {
 		a.Params = map[string]string{}
@@ -148,7 +130,7 @@ func AddParams(r request.Request, a *Answer) {
 		case slices.Contains(ownParams, name+"="+d.Arg(1)):
 		case name == "PATH_INFO" && strings.Contains(arg, "$") && (value == "" || value == tmpl.Unknown("fastcgi_path_info")): // by a variable that set has filled
 		case name == "SERVER_NAME" && value == tmpl.Unknown("server_name"): // scripts get the request's host
-		case name == "DOCUMENT_ROOT" && value == a.Base: // see renderScripts
+		case name == "DOCUMENT_ROOT" && value == a.Base: // package render sets it
 		case name == "DOCUMENT_ROOT" && value != a.Base+"/":
 			a.Notes = append(a.Notes, documentRootNote(r, d, a.Base, value))
 		case isHeader && (value == tmpl.Unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
@@ -170,7 +152,21 @@ func AddParams(r request.Request, a *Answer) {
 	}
 }
 
-// documentRootNote says that scripts get base as DOCUMENT_ROOT, where the line d gives them another value.
+// paramFor is Scope.Param for a request. It passes over a line with if_not_empty that adds nothing to the one before it.
+func paramFor(r request.Request, name string) (found *site.Directive) {
+	value := ""
+	for _, d := range r.Scope.All("fastcgi_param") {
+		if d.Arg(0) != name {
+			continue
+		}
+		own := r.Settled(r.Expand(d.Arg(1)))
+		if isSkipped := d.Arg(2) == "if_not_empty" && found != nil && (own == "" || own == value); !isSkipped {
+			found, value = d, own
+		}
+	}
+	return found
+}
+
 func documentRootNote(r request.Request, d *site.Directive, base, value string) draft.Note {
 	passed := "another"
 	if l := r.Scope.Alias(); l != nil && l.Regex != nil {
@@ -207,9 +203,8 @@ func namesScriptFile(r request.Request, arg string) bool {
 	return own != nil && r.Patterns.Covers(request.EndsWithScript, own) || r.Patterns.Covers(request.EndsWithScript, r.Paths(), r.Pattern)
 }
 
-// Applications build their URLs from SCRIPT_NAME. A route can set it for one script. Among many, each gets its own path.
-
-// addScriptName sets SCRIPT_NAME if the one script of a location has another path in URLs than below its root.
+// addScriptName sets SCRIPT_NAME, from which applications build their URLs, if the one script of a location has another path
+// in URLs than below its root. Among many scripts, each gets its own path.
 func addScriptName(r request.Request, a *Answer, script string) {
 	d := r.Scope.Param("SCRIPT_NAME")
 	if d == nil {
@@ -231,6 +226,7 @@ func addScriptName(r request.Request, a *Answer, script string) {
 }
 
 // checkScriptNames reports a SCRIPT_NAME that a route cannot give each of many scripts. name is a script's path below base.
+// Needed by: location ~ \.php$ { fastcgi_param SCRIPT_NAME /a$uri; fastcgi_pass unix:/s; }
 func checkScriptNames(r request.Request, base, name string) []draft.Note {
 	d := r.Scope.Param("SCRIPT_NAME")
 	if d == nil {
@@ -251,6 +247,21 @@ func checkScriptNames(r request.Request, base, name string) []draft.Note {
 	return nil
 }
 
+// checkScriptSlash reports a SCRIPT_FILENAME whose capture may continue the name of its directory. An alias has zones for that.
+// Such a request gets 404. After a rewrite that is only advice, since nginx responds alike unless there is such a neighbour.
+func checkScriptSlash(r request.Request, filename *site.Directive, base, name string) []draft.Note {
+	if r.Scope.Alias() != nil || strings.HasSuffix(base, "/") || r.RootKeepsSlash() {
+		return nil
+	}
+	isRewritten := r.URI != tmpl.Path
+	if r.URI = name; !strings.HasPrefix(name, tmpl.Rest) && !mayLackFirstSlash(r) {
+		return nil
+	}
+	n := site.Note(filename, "where the capture has no first slash, nginx looks for the script beside "+base+", and Rondel does not: "+writeFirstSlash)
+	n.Minor = isRewritten
+	return []draft.Note{n}
+}
+
 const hasClientsPrefix = "SCRIPT_NAME may begin with the client's prefix, where nginx passes the new path: check the URLs that scripts build from it"
 
 // movesPrefix reports whether a candidate has the client's path, or its rest, below another directory. The proxy takes that for an alias.
@@ -263,6 +274,7 @@ func needsCapture(l *site.Scope) bool { return l.Regex != nil || l.AliasStem() =
 
 // CheckMovedScripts deals with SCRIPT_NAME in a route that finds its scripts below another prefix. The proxy would begin
 // it with the client's prefix, and nginx begins it with the new one.
+// Needed by: index index.php; rewrite ^/v/(.*) /$1; location ~ \.php$ { fastcgi_pass unix:/s; }
 func (a *Answer) CheckMovedScripts() {
 	isMoved := func(f Candidate) bool { // checkScriptNames has the candidates that are scripts themselves
 		return !f.IsScript && movesPrefix(strings.TrimPrefix(f.Path, a.Dir)) && !request.ScriptEnd.MatchString(f.Path)
@@ -277,40 +289,8 @@ func (a *Answer) CheckMovedScripts() {
 	}
 }
 
-// TestedNames returns the arguments of an if or of try_files that name files.
-func TestedNames(d *site.Directive) []string {
-	if d.Name == "try_files" {
-		return d.Args[:len(d.Args)-1]
-	}
-	return []string{d.Arg(1)}
-}
-
-// AllowsPathInfo reports whether a test finds "/a.php" for "/a.php/b".
-func AllowsPathInfo(r request.Request, d *site.Directive) bool {
-	return slices.ContainsFunc(TestedNames(d), func(name string) bool { return request.LeavesOutPathInfo(r, name) })
-}
-
-// needsMoreThanASlash reports whether fastcgi_split_path_info splits "/a.php/b", but not "/a.php/".
-func needsMoreThanASlash(s *site.Scope) bool {
-	d := s.Last("fastcgi_split_path_info")
-	if d == nil {
-		return false
-	}
-	p, err := pattern.FromPCRE(d.Arg(0), false)
-	return err == nil && p.Matches("/a.php/b") && !p.Matches("/a.php/")
-}
-
-// AcceptsDirectories reports whether a directory may pass a test.
-func AcceptsDirectories(s *site.Scope, d *site.Directive) bool {
-	if d.Name == "if" && strings.HasSuffix(d.Arg(0), "-e") {
-		return true
-	}
-	return s.Last("fastcgi_index") != nil && slices.ContainsFunc(TestedNames(d), s.EndsInScriptName)
-}
-
-// One route may run the scripts of two locations, and gives all of them the variables of the second.
-
-// checkSharedParams reports a variable or a header of the request that the two locations set differently.
+// checkSharedParams reports a variable or a request header that two locations set differently. Their route has those of the second.
+// Needed by: location ~ \.php$ { try_files $uri /a.php; fastcgi_pass unix:/s; } location = /a.php { fastcgi_param A b; fastcgi_pass unix:/s; }
 func checkSharedParams(d *site.Directive, first, second Answer) []draft.Note {
 	for _, both := range [][2]map[string]string{{first.Params, second.Params}, {first.Request, second.Request}} {
 		for _, name := range slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Keys(both[0])), slices.Collect(maps.Keys(both[1]))))) {

@@ -74,7 +74,6 @@ func AddHeaders(r request.Request, a *Answer) {
 	}
 }
 
-// cacheControl returns the header that the option max_age gives files.
 func cacheControl(maxAge string) string {
 	age, _ := site.ParseDuration(maxAge) // the converter has written it
 	return fmt.Sprintf("max-age=%.0f", age.Seconds())
@@ -107,9 +106,7 @@ func addExpires(r request.Request, a *Answer) {
 	a.OwnHeaders["Cache-Control"] = control
 }
 
-// One route answers for a location, its index and its fallback, and nginx may give each of them other headers.
-
-// mergeHeaders adds the headers of the answer that a route's index or fallback has.
+// mergeHeaders adds the headers of the answer that a route's index or fallback has. nginx may give each of them other headers.
 func mergeHeaders(d *site.Directive, a, second Answer) Answer {
 	mixed := site.Note(d, fmt.Sprintf("the headers of this location and of line %d are not kept apart: give both the same add_header and expires lines", second.At.Line))
 	if second.ServiceHeaders != nil {
@@ -120,9 +117,8 @@ func mergeHeaders(d *site.Directive, a, second Answer) Answer {
 	}
 	switch lender, lends := second.lender(); {
 	case !slices.ContainsFunc(second.Files, Candidate.isFile):
-	case a.From.HandlerInForce() != nil: // these are its first files
-		a.OwnHeaders, a.MaxAge = second.OwnHeaders, second.MaxAge
-	case a.sendsOnly(second) && firstLostHeader(second.From, a.From) == nil && firstLostHeader(a.From, second.From) == nil:
+	case a.From.HandlerInForce() != nil, // these are its first files
+		a.sendsOnly(second) && firstLostHeader(second.From, a.From) == nil && firstLostHeader(a.From, second.From) == nil:
 		a.OwnHeaders, a.MaxAge = second.OwnHeaders, second.MaxAge
 	case maps.Equal(a.OwnHeaders, second.OwnHeaders) && a.MaxAge == second.MaxAge:
 		// The file gets the Cache-Control of its own route, so that route must not leave it to the proxy's section.
@@ -161,8 +157,6 @@ func (a Answer) lender() (request.Lender, bool) {
 	}
 	return request.Lender{Path: a.URI}, a.Found.HasZone(a.URI)
 }
-
-func (f Candidate) isFile() bool { return !f.IsScript }
 
 // RemoveHeaders lets a route take back the headers of the routes whose index or fallback its file is.
 func (a *Answer) RemoveHeaders() {
@@ -214,7 +208,7 @@ func (a *Answer) RenderHeaders() {
 	a.Notes = slices.Concat(a.Notes, a.lostOnErrors())
 }
 
-// lostOnErrors reports a header that nginx also sends with errors, and the route only with its files.
+// Needed by: location / { deny 10.0.0.1; add_header A b always; try_files $uri @app; } location @app { proxy_pass http://app; }
 func (a *Answer) lostOnErrors() []draft.Note {
 	if a.endsAtService && (draft.Guards{}).Include(a.Guards) { // its only own error is 413, which gets the headers of files
 		return nil
@@ -238,12 +232,78 @@ func LostHeaders(a, failure Answer) []string {
 	})
 }
 
+func firstLostHeader(having, lacking *site.Scope) *site.Directive {
+	for _, header := range having.All("add_header") {
+		isSame := func(o *site.Directive) bool {
+			return o.Arg(2) == "always" && strings.EqualFold(o.Arg(0), header.Arg(0)) && o.Arg(1) == header.Arg(1)
+		}
+		if isSame(header) && !slices.ContainsFunc(lacking.All("add_header"), isSame) {
+			return header
+		}
+	}
+	return nil
+}
+
 // checkHeadersByQuery reports headers that depend on the query, for a file or script that requests reach with a new one.
 // The proxy gives it the headers of its own route, which reads the query that the client has sent.
+// Needed by: if ($arg_a) { set $a 1; } add_header A $a; location / { try_files $uri /index.html; }
 func checkHeadersByQuery(r request.Request) []draft.Note {
 	l := r.Scope.Location()
 	if r.Query == tmpl.Query || !r.Relocated || !slices.ContainsFunc(r.Site.InputsOfHeaders(l), request.IsOfQuery) {
 		return nil
 	}
 	return []draft.Note{site.Note(r.Cause, fmt.Sprintf("the headers of line %d follow the client's query, where nginx reads the new one: pass the query on unchanged, or let the application set them", l.Directive.Line))}
+}
+
+// KeepOwnHeaders keeps a candidate that is named like an index from borrowing the headers of another route. That works
+// in a route that looks for no index, since no name needs to count as one there.
+// Needed by: location / { try_files $uri/index.html $uri =404; } location ~ /docs/ { expires 1h; }
+func (a *Answer) KeepOwnHeaders() {
+	borrows := func(n draft.Note) bool { return n.NeedsIndex }
+	if a.Scripts == nil && !slices.ContainsFunc(a.Files, Candidate.IsDirectory) && slices.ContainsFunc(a.Notes, borrows) {
+		a.IndexNames, a.Notes = NoIndex, slices.DeleteFunc(slices.Clone(a.Notes), borrows)
+	}
+}
+
+// HeadersForCandidate returns the line of another location whose route may give a candidate its headers, or 0.
+// Needed by: location / { try_files $uri/index.html $uri/ =404; } location ~ /docs/ { expires 1h; }
+func HeadersForCandidate(r request.Request, a Answer, found []Answer) int {
+	for _, l := range slices.Concat(r.Server.Locations, r.Server.Regexes) {
+		hasOtherHeaders := l.Holder("add_header") != r.Scope.Holder("add_header") || l.Holder("expires") != r.Scope.Holder("expires")
+		if hasOtherHeaders && !l.Exact && !l.RefusesAll() && l.MayLendHeaders() && entersByEnding(r, l) {
+			return l.Directive.Line
+		}
+	}
+	for _, other := range found { // a header may depend on a condition
+		l, usual := other.From.Location(), found[len(found)-1]
+		isLender := l == usual.From.Location() && l != r.Scope.Location() && l.MayLendHeaders()
+		if isLender && other.Status == 0 && (other.MaxAge != a.MaxAge || !maps.Equal(other.OwnHeaders, a.OwnHeaders)) {
+			return other.At.Line
+		}
+	}
+	return 0
+}
+
+// entersByEnding reports whether a candidate such as "$uri/index.html" may match a location that the client's path does not.
+func entersByEnding(r request.Request, l *site.Scope) bool {
+	ending, keepsPath := strings.CutPrefix(r.URI, tmpl.Path)
+	if !keepsPath || !strings.HasPrefix(ending, "/") || r.Exact {
+		return false
+	}
+	if l.Regex != nil {
+		paths := r.Paths()
+		matchesSome := tmpl.IsFixed(ending) && r.Patterns.Overlap(paths, l.Regex) && !r.Patterns.Covers(l.Regex, paths)
+		return matchesSome && !request.MatchesWithoutEnding(r.Patterns, l.Regex, paths, ending)
+	}
+	stem, isDirectory := strings.CutSuffix(l.Path, "/")
+	return isDirectory && strings.HasPrefix(stem, r.Zone) && r.Pattern.Matches(stem) && !l.AddsSlash()
+}
+
+// RemoveRetryAfter keeps the proxy from asking clients to come back in a second, as it does with each 503 of its own.
+func (a *Answer) RemoveRetryAfter() {
+	if name := request.HeaderName(a.Response, "Retry-After"); a.Status == 503 && a.Response[name] == "" {
+		headers := map[string]string{name: ""}
+		maps.Copy(headers, a.Response)
+		a.Response = headers
+	}
 }

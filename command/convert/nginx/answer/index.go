@@ -13,40 +13,8 @@ import (
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 )
 
+// NoIndex is the option index of a route whose directories only get their final slash.
 var NoIndex = []string{draft.NoIndex}
-
-// IsRewrittenToInternal reports whether a rewrite has led to a file that clients cannot request themselves.
-func (a Answer) IsRewrittenToInternal() bool {
-	return a.IsRewritten && a.Status == 0 && a.Service == "" && a.From.Last("internal") != nil
-}
-
-// DoubtsOf returns the notes of an index that is denied although nginx may send it, with another beginning.
-func DoubtsOf(index Answer, outcome string) (notes []draft.Note) {
-	for _, n := range index.Notes {
-		if why, isDenied := strings.CutPrefix(n.Text, "requests are denied"); isDenied {
-			n.Text = outcome + why
-			notes = append(notes, n)
-		}
-	}
-	return notes
-}
-
-// ByIndexConditions answers the requests for which an index has another answer than usual, and then the others.
-func ByIndexConditions(r request.Request, respond Way) (answers []Answer) {
-	usual, seen := respond(r), map[string]bool{}
-	for _, a := range usual {
-		for _, when := range a.IndexConditions {
-			if key := draft.Key(when); !seen[key] && !r.IsIndex {
-				narrow := r
-				narrow.When, seen[key] = when, true
-				if own := respond(narrow); own != nil {
-					answers, r.Taken = append(answers, own...), r.Taken.With(when)
-				}
-			}
-		}
-	}
-	return append(answers, usual...)
-}
 
 // FollowIndex adds what the location of an index does to it.
 func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name string, answers []Answer) Answer {
@@ -56,6 +24,7 @@ func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name strin
 	}
 	// A route that runs any index.php lists "/index.php" first, and the rules of other routes do not hold for the first script.
 	mayBeFirstScript := name == "index.php" && (r.TopDirectory(uri) == "" || r.Scope.Alias() != nil)
+	// Needed by: index index.php; location = /index.php { return 302 /; } location ~ \.php$ { fastcgi_pass unix:/s; }
 	if n := len(answers); mayBeFirstScript && n > 1 && !AreAlike(answers[0].Status, 403) && !runs(answers[0]) && runs(answers[n-1]) {
 		const text = "no directory gets index.php as its index, because line %d does not run the topmost one: link to the scripts by their names, or give each directory an exact route"
 		a.Notes = append(a.Notes, site.Note(d, fmt.Sprintf(text, answers[0].At.Line)))
@@ -63,15 +32,16 @@ func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name strin
 	}
 	for i, index := range answers {
 		a.Notes = append(a.Notes, checkPreferredFiles(r, index, name)...)
-		runsItself := runs(index)
+		runsItself, isSent := runs(index), index.Status == 0 && index.Service == ""
 		switch {
-		case index.Status == 0 && index.Service == "" && len(index.Files) > 0 && (index.IsRewritten || !strings.HasSuffix(index.Files[0].Path, name)):
+		// Needed by: location /a/ { rewrite ^/a/(\w+\.html)$ /b/$1 last; }
+		case isSent && len(index.Files) > 0 && (index.IsRewritten || !strings.HasSuffix(index.Files[0].Path, name)):
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
 		case index.From.Location() == r.Scope.Location() && (index.Status == 0 || index.Status == NotKept):
 			// It stays in its location. NotKept says only that its path has no route of its own, as with two captures in an alias.
-		case index.Status == 0 && index.Service == "" && triesOthersFirst(index.From, name):
+		case isSent && triesOthersFirst(index.From, name):
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, fmt.Sprintf("%s is sent itself, although line %d tries other files: give the directory an exact route with those candidates", name, index.At.Line)))
-		case index.Status == 0 && index.Service == "" && index.From.Last("internal") != nil:
+		case isSent && index.From.Last("internal") != nil: // Needed by: location = /index.html { internal; }
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, fmt.Sprintf("a directory with %s gets 404, because line %d is internal: remove that route if clients may request the file", name, index.At.Line)))
 		case index.Status == 403 || index.Status == 404:
 			a.Notes = append(a.Notes, DoubtsOf(index, name+" may count as missing")...)
@@ -81,6 +51,7 @@ func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name strin
 				}
 				return a
 			}
+		// Needed by: index index.php; location /a/ { alias /b/; } location ~ \.php$ { fastcgi_pass unix:/s; }
 		case runsItself && r.Scope.Alias() != nil && index.From.Alias() != r.Scope.Alias() && !index.runsIn(a.Dir):
 			if i == 0 {
 				n := site.Note(r.Scope.Last("root"), fmt.Sprintf("%s is no index in this alias, because nginx would find it here but run the script that line %d names in its own root: if it should run, put a location for scripts within this one", name, index.At.Line))
@@ -95,16 +66,17 @@ func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name strin
 				index = top
 			}
 			// A wildcard matches only scripts that exist.
-			mayBeMissing := r.Exact && r.Zone != "/" && (!strings.HasSuffix(r.Zone, "/") || r.HasFallback() || index.LocationRoot != a.LocationRoot) || r.GoesOnAfterNewPath()
+			isOnePath := r.Exact && r.Zone != "/"
+			mayBeMissing := isOnePath && (!strings.HasSuffix(r.Zone, "/") || r.HasFallback() || index.LocationRoot != a.LocationRoot) || r.GoesOnAfterNewPath()
 			isSameKind := func(script string) bool { return path.Ext(script) == path.Ext(name) } // index.html may be a script's PATH_INFO
 			if last := answers[len(answers)-1]; slices.ContainsFunc(last.Scripts, isSameKind) && (!tmpl.IsFixed(r.Settled(last.Files[0].Path)) || mayBeMissing) {
 				index.Scripts = []string{"/index.php", "/**/" + name}
 			}
 			a.Notes = append(a.Notes, index.Notes...)
 			a = mergeAnswers(r, d, a, index)
-		case strings.HasSuffix(name, ".php") && (index.Status != 0 || index.Service != "" || index.Dir != a.Dir):
+		case strings.HasSuffix(name, ".php") && (!isSent || index.Dir != a.Dir):
 			a.Notes = append(a.Notes, site.Note(d, fmt.Sprintf("a directory may get 404 instead of its %s, which nginx gives the location of line %d: %s", name, index.At.Line, r.OrMountedForm("link to the script by its name, or give the directory an exact route"))))
-		case index.Status != 0 || index.Service != "" || index.Dir != a.Dir:
+		case !isSent || index.Dir != a.Dir:
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory an exact route like that location", name, index.At.Line)))
 			if a.IsRewritten { // the proxy would apply those rules only to the client's own path
 				a = addGuards(r, d, a, index)
@@ -119,8 +91,8 @@ func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name strin
 	return a
 }
 
-// getsOtherScript reports whether nginx leads an index on to another script, as by a rewrite,
-// an error page or a fixed SCRIPT_FILENAME.
+// getsOtherScript reports whether nginx leads an index on to another script, as by a rewrite, an error page or a fixed SCRIPT_FILENAME.
+// Needed by: index index.php; location ~ \.php$ { fastcgi_param SCRIPT_FILENAME /r/a.php; fastcgi_pass unix:/s; }
 func getsOtherScript(r request.Request, uri, name string, index Answer) bool {
 	own := r.TopDirectory(uri) + "/" + name
 	if !tmpl.IsFixed(own) || !tmpl.IsFixed(index.URI) {
@@ -139,6 +111,7 @@ func getsOtherScript(r request.Request, uri, name string, index Answer) bool {
 }
 
 // triesOthersFirst reports whether a scope's try_files lacks the file of this name that a request asks for, or has another one before it.
+// Needed by: location = /index.html { try_files /a.html =404; }
 func triesOthersFirst(s *site.Scope, name string) bool {
 	tries := s.Own["try_files"]
 	if tries == nil {
@@ -155,7 +128,7 @@ func triesOthersFirst(s *site.Scope, name string) bool {
 	return true
 }
 
-// checkPreferredFiles reports the files on this machine that try_files prefers to the index beside them, such as "index.html.en".
+// Needed by: location ~ \.html$ { try_files $uri.en $uri =404; } (with both files in the root)
 func checkPreferredFiles(r request.Request, index Answer, name string) (notes []draft.Note) {
 	tries := index.From.Own["try_files"]
 	if tries == nil {
@@ -180,9 +153,44 @@ func checkPreferredFiles(r request.Request, index Answer, name string) (notes []
 	return notes
 }
 
-// A location may take the index of only some directories, but not those directories themselves. A route treats all its directories alike.
+// IsRewrittenToInternal reports whether a rewrite has led to a file that clients cannot request themselves.
+// Needed by: location /a/ { rewrite ^/a/in /b last; } location / { internal; try_files $uri =404; }
+func (a Answer) IsRewrittenToInternal() bool {
+	return a.IsRewritten && a.Status == 0 && a.Service == "" && a.From.Last("internal") != nil
+}
 
-// CheckIndexLocations reports such locations among the answers for one name of index.
+// DoubtsOf returns the notes of an index that is denied although nginx may send it, with another beginning.
+func DoubtsOf(index Answer, outcome string) (notes []draft.Note) {
+	for _, n := range index.Notes {
+		if why, isDenied := strings.CutPrefix(n.Text, "requests are denied"); isDenied {
+			n.Text = outcome + why
+			notes = append(notes, n)
+		}
+	}
+	return notes
+}
+
+// ByIndexConditions answers the requests for which an index has another answer than usual, and then the others.
+// Needed by: location ~ \.html$ { if ($arg_a) { return 302 /a; } }
+func ByIndexConditions(r request.Request, respond Way) (answers []Answer) {
+	usual, seen := respond(r), map[string]bool{}
+	for _, a := range usual {
+		for _, when := range a.IndexConditions {
+			if key := draft.Key(when); !seen[key] && !r.IsIndex {
+				narrow := r
+				narrow.When, seen[key] = when, true
+				if own := respond(narrow); own != nil {
+					answers, r.Taken = append(answers, own...), r.Taken.With(when)
+				}
+			}
+		}
+	}
+	return append(answers, usual...)
+}
+
+// CheckIndexLocations reports the locations that take the index of only some directories, but not those directories
+// themselves. A route treats all its directories alike.
+// Needed by: location ~ ^/docs/[a-z] { return 204; }
 func CheckIndexLocations(r request.Request, d *site.Directive, name string, answers []Answer) (notes []draft.Note) {
 	for _, index := range answers {
 		for _, l := range index.OtherLocations {
@@ -229,7 +237,6 @@ func separateDirectories(r request.Request, passes func(dir, name string) bool) 
 		dirs = append(dirs, own)
 		return r.Exact || !site.IsPlain(own) || len(dirs) > few || r.Found.IndexZones+len(dirs) > request.MaxIndexZones
 	})
-
 	if left != "" {
 		return left, isSearched
 	}
@@ -258,11 +265,10 @@ func IndexNote(r request.Request, d *site.Directive, uri, text string) draft.Not
 	return n
 }
 
-// A barrier is a name that stays in the option index although the route never sends or runs it. nginx stops at the first name
-// that exists, even if it then rejects the request. So does the proxy: it treats the directory of PHP source that does not run
-// as missing, and rejects another file by the rule for its name.
-
-// AddBarrier adds a name for which nginx has these answers. If the name cannot be a barrier, it reports that and returns false.
+// AddBarrier keeps a name in the option index although the route never sends or runs it. nginx stops at the first name that
+// exists, even if it then rejects the request. So does the proxy: it treats the directory of PHP source that does not run as
+// missing, and rejects another file by the rule for its name. If that would not work, AddBarrier reports it and returns false.
+// Needed by: index a.html b.htm; location ~ \.html$ { deny all; }
 func AddBarrier(a *Answer, d *site.Directive, name string, answers []Answer) bool {
 	isOpen := !strings.HasSuffix(name, ".php") && slices.ContainsFunc(answers, rejectsDirectories)
 	if isOpen || strings.Contains(name, "/") || strings.HasPrefix(name, ".") {
@@ -275,6 +281,7 @@ func AddBarrier(a *Answer, d *site.Directive, name string, answers []Answer) boo
 
 // rejectsDirectories reports whether an index is rejected by more than a rule for its name. Such a rule may be only a default
 // for the route of its directory, and then the proxy would send the file.
+// Needed by: index a.html b.htm; location /a/ { deny all; } location ~ ^/a/\d/$ { }
 func rejectsDirectories(index Answer) bool {
 	l := index.From.Location()
 	return !l.Exact && (l.Regex == nil || index.Patterns.Overlap(l.Regex, site.OrdinaryDirectory))
@@ -296,30 +303,17 @@ func (a *Answer) MayRunAsIndex(name string) bool {
 	})
 }
 
-// withFallback adds the candidates of the answer that comes after the route's own. A route has only one list of index names.
-func (a Answer) withFallback(d *site.Directive, second Answer) Answer {
-	switch {
-	case !second.hasIndexNames():
-	case !a.hasIndexNames():
-		a.IndexNames, a.Barriers = second.IndexNames, second.Barriers
-	case slices.Equal(a.IndexNames, NoIndex):
-		a.Notes = append(a.Notes, site.Note(d, "a directory gets the fallback instead of a redirect to its final slash: name the fallback's index in try_files"))
-		a.Files, a.IndexNames, a.Barriers = withoutDirectories(a.Files), second.IndexNames, second.Barriers
-	case !slices.Equal(a.IndexNames, second.IndexNames):
-		a.Notes = append(a.Notes, site.Note(d, fmt.Sprintf("the fallback finds no index, because line %d has other names for it: if a directory exists only for the fallback, give it an exact route", second.At.Line)))
-		second.Files = withoutDirectories(second.Files)
-	}
-	a.Files = slices.Concat(a.Files, second.Files)
-	return a
-}
-
 // hasIndexNames reports whether the option index matters to an answer. It does not if all its directories lack their final slashes.
 func (a Answer) hasIndexNames() bool {
 	return a.IndexNames != nil && slices.ContainsFunc(a.Files, Candidate.IsDirectory)
 }
 
-func (f Candidate) IsDirectory() bool { return !f.IsScript && strings.HasSuffix(f.Path, "/") }
-
 func withoutDirectories(files []Candidate) []Candidate {
 	return slices.DeleteFunc(slices.Clone(files), Candidate.IsDirectory)
+}
+
+// HasDirectoryAtOwnPath reports whether this machine has the directory that the clients' own paths are in. Only that can have an index.
+func (a Answer) HasDirectoryAtOwnPath() bool {
+	lead := request.Request{Zone: a.Zone, Pattern: a.Pattern}.Lead(tmpl.Path)
+	return request.IsDirectory(tmpl.FixedDir(a.Dir + lead))
 }

@@ -17,6 +17,7 @@ import (
 
 // LeaveOut continues a request on its usual way although a line may give it another. It denies those that only the other way may reject.
 // taken matches at least the clients' paths that the line takes, or is nil. deniesAll says that all its requests are denied.
+// Needed by: rewrite ^/a/(?<!x) /admin/ last; location /admin/ { deny all; }
 func LeaveOut(r request.Request, denial draft.Note, taken *pattern.Pattern, other, usual Way) (answers []Answer, deniesAll bool) {
 	usualAnswers := usual(r)
 	if r.IsTrial { // trials within trials would multiply
@@ -51,25 +52,19 @@ func RejectsMore(a Answer, others []Answer) bool {
 			return o.IsError() && a.Patterns.Covers(o.Pattern, a.Pattern) && draft.Key(o.When) == draft.Key(a.When)
 		})
 	}
-	rules := a.Guards
-	rules.Rate = draft.Rate{}
-	return slices.ContainsFunc(others, func(o Answer) bool { return o.Status < 300 && !o.Include(rules) })
+	return slices.ContainsFunc(others, func(o Answer) bool { return o.Status < 300 && !o.Include(a.accessRules()) })
 }
-
-// IsError reports whether clients get an error, and not for lack of a translation.
-func (a Answer) IsError() bool { return a.Status >= 400 && a.Status != NotKept }
 
 // Withholds reports whether a location keeps its paths from the application or the files of an answer. It may redirect
 // them, as to a login, or be within a login and send only files.
-//
-//	rewrite ^/v\d+/(.*)$ /$1 last; location /admin/ { return 302 /login; }
+// Needed by: rewrite ^/v\d+/(.*)$ /$1 last; location /admin/ { return 302 /login; }
 func Withholds(l *site.Scope, a Answer) bool {
 	redirects := slices.ContainsFunc(l.Script.Steps, func(st *site.Step) bool {
-		return st.Directive.Name == "return" && (site.IsURL(st.Directive.Arg(0)) || strings.HasPrefix(st.Directive.Arg(0), "3")) || st.Directive.Name == "rewrite" && st.RedirectStatus() != 0
+		d := st.Directive
+		return d.Name == "return" && (site.IsURL(d.Arg(0)) || strings.HasPrefix(d.Arg(0), "3")) || d.Name == "rewrite" && st.RedirectStatus() != 0
 	})
-	hasLogin := l.IsOn("auth_basic") || l.IsOn("auth_request")
-	onlySendsFiles := l.Handler == nil && !l.FallsBack()
-	return a.Status == 0 && redirects || a.Service != "" && len(a.Files) == 0 && hasLogin && onlySendsFiles
+	onlySendsPrivateFiles := (l.IsOn("auth_basic") || l.IsOn("auth_request")) && l.Handler == nil && !l.FallsBack()
+	return a.Status == 0 && redirects || a.Service != "" && len(a.Files) == 0 && onlySendsPrivateFiles
 }
 
 const (
@@ -81,10 +76,7 @@ const (
 // IsCheckedName reports whether the proxy looks up the rules for the new path by itself. It does for an index, for
 // the target of a rewrite, and for the file that it opens, but not for a fallback that replaces the path again.
 func IsCheckedName(r request.Request, a Answer, b request.Bypass) bool {
-	if r.IsIndex {
-		return true
-	}
-	if target, _ := tmpl.CutQuery(a.Rewrite); target == b.From.URI {
+	if target, _ := tmpl.CutQuery(a.Rewrite); r.IsIndex || target == b.From.URI {
 		return true
 	}
 	matchesAnywhere := b.Location.Regex != nil && !b.Location.Regex.Anchored
@@ -102,10 +94,10 @@ func opensOwnFile(r request.Request, a Answer) bool {
 	return len(a.Files) > 0 && !slices.ContainsFunc(a.Files, isOther)
 }
 
-// nginx never sends the file at a path that it rewrites, so a rewrite may be all that protects a directory. If the rewrite is left
-// out, these files stay hidden. The line has to be for a prefix, because a wider pattern could otherwise hide the whole site.
-
-// HideFiles denies the requests for which one of the answers may send a file at a hidden path.
+// HideFiles denies the requests for which one of the answers may send a file at a hidden path. nginx never sends the file at a
+// path that it rewrites, so a rewrite that is left out may be all that protects a directory. The line has to be for a prefix,
+// because a wider pattern could otherwise hide the whole site.
+// Needed by: rewrite ^/a/(?<!x) /b last;
 func HideFiles(r request.Request, list []site.Hidden, answers []Answer) []Answer {
 	if r.IsTrial {
 		return answers
@@ -127,7 +119,6 @@ func HideFiles(r request.Request, list []site.Hidden, answers []Answer) []Answer
 	return answers
 }
 
-// sendsHidden reports whether an answer may send the file at one of the hidden paths.
 func sendsHidden(r request.Request, h site.Hidden, a Answer) bool {
 	if a.Status != 0 || !slices.ContainsFunc(a.Files, Candidate.hasPath) {
 		return false
@@ -142,9 +133,6 @@ func sendsHidden(r request.Request, h site.Hidden, a Answer) bool {
 	return !a.IsRewritten && h.Concerns(a.First) && r.Patterns.Overlap(r.ZonePaths(), paths, h.Paths)
 }
 
-// hasPath reports whether a candidate depends on the request's path.
-func (f Candidate) hasPath() bool { return !tmpl.IsFixed(f.Path) }
-
 // DenyNewPath rejects requests because no route has the rules for their new path.
 func DenyNewPath(r request.Request, cause *site.Directive, reason string) Answer {
 	denial := Deny(r, cause, reason+GiveThemARoute)
@@ -153,8 +141,8 @@ func DenyNewPath(r request.Request, cause *site.Directive, reason string) Answer
 }
 
 // OriginDenials returns the answers for the requests that request.DenyOrigins has found. They come before all others for their path.
-func OriginDenials(all *request.DeniedOrigins) (denials []Answer) {
-	for _, b := range all.Denied {
+func OriginDenials(origins *request.DeniedOrigins) (denials []Answer) {
+	for _, b := range origins.Denied {
 		denial := DenyNewPath(*b.From, b.From.Cause, fmt.Sprintf("only those whose new path may get the location of line %d, "+MayRejectIt, b.Location.Directive.Line))
 		denial.Hint += "-to-" + b.Location.Hint()
 		denials = append(denials, denial)
@@ -166,6 +154,7 @@ func OriginDenials(all *request.DeniedOrigins) (denials []Answer) {
 var plainBeginning = regexp.MustCompile(`^[\w/.-]*`)
 
 // AddDetours records that an answer runs scripts at a new path, for which nginx may choose a location that the answer bypasses.
+// Needed by: index index.php; rewrite ^/v\d/(.*) /$1 last; location ~ ^/up/.*\.php$ { return 204; } location ~ \.php$ { fastcgi_pass unix:/s; }
 func AddDetours(b request.Bypass, a Answer) {
 	for _, ending := range a.WildcardEndings() {
 		item := "~^" + pattern.Quote(plainBeginning.FindString(b.From.Lead(tmpl.Path)))
@@ -192,6 +181,7 @@ func LetsSomePass(r request.Request, answers []Answer, paths *pattern.Pattern) b
 
 // FitNewPaths adjusts a refusal to the other routes whose new paths lead to its location. It must be called after all
 // requests of the server have been followed, since checkTarget and checkBypassed find those routes.
+// Needed by: location /a/ { rewrite ^ /b/c last; } location /b/ { internal; }
 func (a *Answer) FitNewPaths() {
 	l := a.From.Location()
 	if a.Status == 404 && a.isInvalid { // without candidates, it gives 404 too

@@ -12,9 +12,8 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// A route gives a script what follows its name in the candidate. With a fixed SCRIPT_FILENAME, nothing follows it there.
-
-// fixedScript returns the candidate for a fixed script that many paths run. It reports if that lacks a part of the path.
+// fixedScript returns the candidate for a fixed script that many paths run. A route gives a script only what follows its name
+// in the candidate, so fixedScript reports if that lacks a part of the path.
 func fixedScript(r request.Request, script string) (string, []draft.Note) {
 	paths, d, info := r.PresentPaths(), r.Scope.Param("SCRIPT_FILENAME"), r.Scope.Param("PATH_INFO").Arg(1)
 	if r.Exact && r.URI == tmpl.Path {
@@ -38,9 +37,11 @@ func fixedScript(r request.Request, script string) (string, []draft.Note) {
 
 // checkScriptInAlias reports a fallback with PATH_INFO whose script has a second name below an alias. The route would find the script
 // there, before its fallback.
+// Needed by: location /a/ { alias /b/; try_files $uri /i.php$uri; } location ~ ^/i\.php { fastcgi_pass unix:/s; }
 func checkScriptInAlias(r request.Request, d *site.Directive, own, fallback Answer) []draft.Note {
 	alias := r.Scope.Alias()
-	if alias == nil || alias.Regex != nil || r.Exact || own.Scripts != nil || len(own.Files) == 0 || len(fallback.Scripts) == 0 || len(fallback.Files) == 0 {
+	fallsBackToScript := own.Scripts == nil && len(own.Files) > 0 && len(fallback.Scripts) > 0 && len(fallback.Files) > 0
+	if alias == nil || alias.Regex != nil || r.Exact || !fallsBackToScript {
 		return nil
 	}
 	script, last := fallback.Scripts[0], fallback.Files[len(fallback.Files)-1]
@@ -90,6 +91,7 @@ func splitsElsewhere(patterns *pattern.Comparer, s *site.Scope, paths []*pattern
 }
 
 // problemOfSplit says why $fastcgi_script_name may name another file than the script in a request's path, or returns "".
+// Needed by: location ~ \.php { fastcgi_split_path_info ^/a(/.+\.php)(.*)$; include fastcgi.conf; fastcgi_pass unix:/s; }
 func problemOfSplit(r request.Request) string {
 	if !splitsElsewhere(r.Patterns, r.Scope, r.PresentPaths()) {
 		return ""
@@ -106,6 +108,7 @@ func problemOfSplit(r request.Request) string {
 }
 
 // CheckSplit reports a fastcgi_split_path_info that gives a script another name or PATH_INFO than a route does.
+// Needed by: location ~ \.php { fastcgi_split_path_info ^(/a)(/.*)$; fastcgi_pass unix:/s; }
 func CheckSplit(r request.Request) []draft.Note {
 	switch d := r.Scope.Last("fastcgi_split_path_info"); {
 	case splitsElsewhere(r.Patterns, r.Scope, r.PresentPaths()):
@@ -121,6 +124,7 @@ func CheckSplit(r request.Request) []draft.Note {
 
 // RefuseWithoutSlash answers the clients that ask for "/appdata/a" where LacksSlashOfAlias holds. nginx sends them the file of
 // "/app/data/a", without the rules for that path. It returns nil for all other requests.
+// Needed by: location /a { alias /b/; location ~ \.php$ { fastcgi_pass unix:/s; } }
 func RefuseWithoutSlash(r request.Request, guards draft.Guards) []Answer {
 	l := r.Scope.Alias()
 	if !l.LacksSlashOfAlias() || r.URI != tmpl.Path || strings.HasPrefix(r.Zone+"/", l.Path+"/") {
@@ -131,16 +135,9 @@ func RefuseWithoutSlash(r request.Request, guards draft.Guards) []Answer {
 	return []Answer{findNoFile(r.With(site.Note(l.Directive, text)), guards)}
 }
 
-// findNoFile returns an answer without candidates, whose requests get 404. A route with respond would count as an access
-// rule, and also reject other requests that lead to its paths.
-func findNoFile(r request.Request, guards draft.Guards) Answer {
-	a := Begin(r, guards)
-	a.Dir, a.Hint = tmpl.FixedDir(r.Root()+"/"), a.Hint+"-missing"
-	return a
-}
-
 // hasOtherName reports whether a directory's route would run the wrong script as its index. Without an alias, that route finds
 // the name "/app/index.php", while the location `^/app/(.+\.php)$` may run "/index.php" in a directory of its own.
+// Needed by: index index.php; location ~ ^/a/(.+\.php)$ { fastcgi_param SCRIPT_FILENAME /b/$1; fastcgi_pass unix:/s; }
 func hasOtherName(r request.Request, index Answer) bool {
 	if index.Scripts == nil || index.From.Location().DirOfCapturedScripts() == "" {
 		return false
@@ -168,10 +165,13 @@ var (
 // ByScriptEndings answers for a location such as `\.php` in an alias, which also takes "/a.phps". A route would send that file,
 // and php-fpm refuses it. So such paths get a route that finds no file. A location that is not only for PHP is left as it is,
 // because its server may run a file of any name.
+// Needed by: location /a/ { alias /b/; location ~ \.php { fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass unix:/s; } }
 func ByScriptEndings(r request.Request, guards draft.Guards, run Way) []Answer {
-	zone := r.ZonePaths()
-	if r.Scope.Alias() == nil || r.URI != tmpl.Path || r.Exact || r.Pattern == nil || !onlyRefusesMissing(r.Scope) ||
-		!namesRequestedFile(r.Scope) || r.Patterns.Covers(request.ScriptPath, zone, r.Pattern) || !r.Patterns.Covers(mentionsPHP, zone, r.Pattern) {
+	zone, alias := r.ZonePaths(), r.Scope.Alias()
+	isByPattern := r.URI == tmpl.Path && !r.Exact && r.Pattern != nil
+	runsFileInAlias := alias != nil && alias.Regex == nil && r.Scope.Param("SCRIPT_FILENAME").Arg(1) == "$request_filename"
+	if !isByPattern || !runsFileInAlias || !onlyRefusesMissing(r.Scope) ||
+		r.Patterns.Covers(request.ScriptPath, zone, r.Pattern) || !r.Patterns.Covers(mentionsPHP, zone, r.Pattern) {
 		return run(r)
 	}
 	scripts := r.Patterns.Compiled(r.Pattern.Source + "(?:$|/)")
@@ -181,15 +181,42 @@ func ByScriptEndings(r request.Request, guards draft.Guards, run Way) []Answer {
 	return append(run(r.Narrowed(scripts)), findNoFile(r.With(CheckSplit(r)...), guards))
 }
 
-// namesRequestedFile reports whether a scope's script is the file that its prefix alias gives for a path.
-func namesRequestedFile(s *site.Scope) bool {
-	return s.Param("SCRIPT_FILENAME").Arg(1) == "$request_filename" && s.Alias().Regex == nil
-}
-
 // onlyRefusesMissing reports whether a missing file gets a plain 403 or 404 in a scope, as one that php-fpm refuses does.
 func onlyRefusesMissing(s *site.Scope) bool {
 	if tries := s.Own["try_files"]; tries != nil && !slices.Contains([]string{"=403", "=404"}, tries[0].Arg(len(tries[0].Args)-1)) {
 		return false
 	}
 	return s.Location().Script.OnlyTestsFiles() && !s.Replaces(403) && !s.Replaces(404)
+}
+
+// TestedNames returns the arguments of an if or of try_files that name files.
+func TestedNames(d *site.Directive) []string {
+	if d.Name == "try_files" {
+		return d.Args[:len(d.Args)-1]
+	}
+	return []string{d.Arg(1)}
+}
+
+// AllowsPathInfo reports whether a test finds "/a.php" for "/a.php/b".
+func AllowsPathInfo(r request.Request, d *site.Directive) bool {
+	return slices.ContainsFunc(TestedNames(d), func(name string) bool { return request.LeavesOutPathInfo(r, name) })
+}
+
+// needsMoreThanASlash reports whether fastcgi_split_path_info splits "/a.php/b", but not "/a.php/".
+// Needed by: location ~ \.php { fastcgi_split_path_info ^(.+\.php)(/.+)$; try_files $fastcgi_script_name =403; fastcgi_pass unix:/s; }
+func needsMoreThanASlash(s *site.Scope) bool {
+	d := s.Last("fastcgi_split_path_info")
+	if d == nil {
+		return false
+	}
+	p, err := pattern.FromPCRE(d.Arg(0), false)
+	return err == nil && p.Matches("/a.php/b") && !p.Matches("/a.php/")
+}
+
+// AcceptsDirectories reports whether a directory may pass a test.
+func AcceptsDirectories(s *site.Scope, d *site.Directive) bool {
+	if d.Name == "if" && strings.HasSuffix(d.Arg(0), "-e") {
+		return true
+	}
+	return s.Last("fastcgi_index") != nil && slices.ContainsFunc(TestedNames(d), s.EndsInScriptName)
 }

@@ -1,17 +1,13 @@
 package request
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/nginx/site"
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
-	"github.com/rondel-project/rondel/command/convert/pattern"
 )
-
-const loginNote = "after a login Rondel sets headers such as Remote-User, and removes those that a client has sent; files get Cache-Control: private"
 
 // NoteLogin says once what a login adds to requests and responses.
 func (c *Conversion) NoteLogin(s *site.Scope) {
@@ -23,87 +19,13 @@ func (c *Conversion) NoteLogin(s *site.Scope) {
 	if s.IsOn("auth_request") {
 		d = s.Last("auth_request")
 	}
-	c.Log.Remark(d, loginNote)
+	c.Log.Remark(d, "after a login Rondel sets headers such as Remote-User, and removes those that a client has sent; files get Cache-Control: private")
 }
 
 // RateUser stands for the routes that count one client's requests together: those of a location, or of one of its conditions.
 type RateUser struct {
 	Location *site.Scope
 	When     string
-}
-
-// neverSent matches the paths of the files that no route sends.
-var neverSent = pattern.Must(`/[.]|[.]php(/|$)`)
-
-// rivalsOf returns the other locations that nginx may choose for a download below a location's prefix.
-func rivalsOf(patterns *pattern.Comparer, l *site.Scope) (rivals []*site.Scope) {
-	prefix := strings.TrimSuffix(l.DownloadPrefix(), "/") + "/"
-	around, regexes := l.Server.Descend(prefix, false)
-	if own := slices.Index(regexes, l); own >= 0 {
-		regexes = slices.Concat(regexes[:own], l.Regexes)
-	} else if l.Regex != nil {
-		return []*site.Scope{around}
-	}
-	for _, o := range regexes {
-		if below := patterns.Prefix(prefix); patterns.Overlap(below, o.Regex) && !patterns.Covers(neverSent, below, o.Regex) {
-			rivals = append(rivals, o)
-		}
-	}
-	for _, o := range l.Server.Locations {
-		if o != l && strings.HasPrefix(o.Path, prefix) {
-			rivals = append(rivals, o)
-		}
-	}
-	return rivals
-}
-
-// DownloadDirectory is an entry of the option accel_redirect.
-type DownloadDirectory struct {
-	Location *site.Scope
-	Rivals   []*site.Scope
-	LostTo   *site.Scope // the location or a rival, because of whose rules a route lacks the entry
-}
-
-// DownloadDirectories returns those of a server.
-func (c *Conversion) DownloadDirectories(s *site.Server) []*DownloadDirectory {
-	found := c.FindingsOf(s)
-	if found.downloads == nil {
-		found.downloads = []*DownloadDirectory{}
-		for _, l := range s.Internals {
-			if l.DownloadPrefix() != "" {
-				found.downloads = append(found.downloads, &DownloadDirectory{Location: l, Rivals: rivalsOf(c.Patterns, l)})
-			}
-		}
-	}
-	return found.downloads
-}
-
-// ReportRivals reports the downloads that nginx may reject, or give another location. It must be called after all requests have been followed.
-func (c *Conversion) ReportRivals(s *site.Server) {
-	const remedy = ": if that is not meant, write this location with ^~ and a prefix"
-	found := c.FindingsOf(s)
-	for _, d := range found.downloads {
-		// A prefix within a prefix gets its own entry, and the longest counts in the option as it does in nginx.
-		isUnlisted := func(l *site.Scope) bool { return d.Location.Regex != nil || l.Regex != nil || l.DownloadPrefix() == "" }
-		var text string
-		switch i := slices.IndexFunc(d.Rivals, isUnlisted); {
-		case d.LostTo == d.Location && d.Location.RefusesAll(): // nginx sends no download either
-			continue
-		case d.LostTo == d.Location:
-			text = "X-Accel-Redirect cannot lead here from a location that lacks the access rules of this one, because Rondel applies none to a download: give both the same rules"
-		case d.LostTo != nil && d.LostTo.Regex == nil:
-			text = fmt.Sprintf("X-Accel-Redirect cannot lead here, because line %d may reject a download: if that is not meant, give that location a path outside this one", d.LostTo.Directive.Line)
-		case d.LostTo != nil:
-			text = fmt.Sprintf("X-Accel-Redirect cannot lead here, because line %d may reject a download", d.LostTo.Directive.Line) + remedy
-		case i >= 0:
-			text = fmt.Sprintf("all downloads come from here, although nginx gives some the location of line %d", d.Rivals[i].Directive.Line) + remedy
-		default:
-			continue
-		}
-		n := site.Note(d.Location.Directive, text)
-		n.Minor = found.Entered[d.Location] // the location is then likely to be only for a rewrite
-		c.Log.Add(n)
-	}
 }
 
 // sentToAuth are the headers that forward_auth sets, each with the values of nginx that mean the same.
@@ -147,6 +69,7 @@ func AuthHeaders(r Request) (lines, reason string) {
 }
 
 // FitFamilies returns address rules that hold for the clients of Rondel's listener as the original ones do for nginx's.
+// Needed by: listen [::]:80; deny 2001:db8::1;
 func (r Request) FitFamilies(rules site.AddressRules) site.AddressRules {
 	// A list of banned networks need not name a family that cannot connect. A load balancer may still report such clients.
 	if otherFamily, ok := r.Listener.OtherFamily[r.Server]; ok && len(rules.Deny) > 0 && !rules.Closed && r.Scope.Last("set_real_ip_from") == nil {
@@ -158,9 +81,4 @@ func (r Request) FitFamilies(rules site.AddressRules) site.AddressRules {
 		rules.Deny = append(rules.Deny, site.AllIPv4)
 	}
 	return rules
-}
-
-// knowsClient reports whether the proxy has the text of $remote_addr for a request. On a listener for both families, nginx writes "::ffff:10.0.0.1".
-func knowsClient(r Request) bool {
-	return r.Site.WhyOtherClient(r.Server) == "" && !r.Listener.IsDualStack
 }

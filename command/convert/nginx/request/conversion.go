@@ -42,7 +42,6 @@ type Conversion struct {
 	DirsMatched int             // how often a server's step has been tried on a directory
 }
 
-// NewConversion begins that of a site.
 func NewConversion(s *site.Site, patterns *pattern.Comparer, log *site.Log) *Conversion {
 	return &Conversion{
 		Site: s, Patterns: patterns, Log: log, found: map[*site.Server]*Findings{},
@@ -66,14 +65,11 @@ type Destination struct {
 	Tls               draft.TLS
 }
 
-// ServiceFor returns the service for an upstream or an address.
 func (c *Conversion) ServiceFor(pass *site.Directive, to Destination) site.Service {
-	s, known := c.services[to]
-	if !known {
-		s = c.newService(pass, to)
-		c.services[to] = s
+	if _, known := c.services[to]; !known {
+		c.services[to] = c.newService(pass, to)
 	}
-	return s
+	return c.services[to]
 }
 
 func (c *Conversion) newService(pass *site.Directive, to Destination) (s site.Service) {
@@ -100,9 +96,7 @@ func (c *Conversion) newService(pass *site.Directive, to Destination) (s site.Se
 
 // ForwardingNote returns the one note for all lines that pass forwarding headers on.
 func (c *Conversion) ForwardingNote(d *site.Directive) draft.Note {
-	if c.forwarding == nil {
-		c.forwarding = d
-	}
+	c.forwarding = cmp.Or(c.forwarding, d)
 	if c.Site.Proxy.Trusted != nil {
 		return site.Remark(c.forwarding, "the application gets the client that client_ip_header names, and none of the load balancer's other forwarding headers except X-Forwarded-Proto; without that option, it would get all forwarding headers of trusted_proxies")
 	}

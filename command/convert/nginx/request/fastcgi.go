@@ -2,39 +2,35 @@ package request
 
 import (
 	"cmp"
+	"fmt"
+	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/nginx/site"
 	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-var ScriptEnd = regexp.MustCompile(`^[^$]*?\.php(/|\$|$)`)
-
 var (
 	ScriptExtensions = strings.Fields("php php5 php7 phtml phar cgi fcgi pl py")
 	ScriptPath       = pattern.Must(`(?i)\.(php\d|` + strings.Join(ScriptExtensions, "|") + `)($|/)`)
 	WithPathInfo     = pattern.Must(`[.]php/`)
+	EndsWithScript   = pattern.Must(`(?i)\.php$`)
+	ScriptEnd        = regexp.MustCompile(`^[^$]*?\.php(/|\$|$)`) // finds a template's fixed beginning, up to the name of a script
 )
 
-// PresentPaths returns the patterns that a request's present path matches.
-func (r Request) PresentPaths() []*pattern.Pattern {
-	switch r.URI {
-	case tmpl.Path:
-		return []*pattern.Pattern{r.ZonePaths(), r.Pattern}
-	case r.LocatedAs:
-		return []*pattern.Pattern{r.Paths(), r.Scope.Location().Regex}
-	}
-	return []*pattern.Pattern{r.Paths()}
-}
+// These are remedies for the forms that routes cannot follow.
+const (
+	UseMountedForm       = `write the locations as the manual does in "An application below a path"`
+	GiveScriptsALocation = `: move fastcgi_pass into a location for \.php$`
+)
 
-var EndsWithScript = pattern.Must(`(?i)\.php$`)
-
-// A location for scripts tests a file with try_files or with if. Whether "/a.php/b" passes depends on the name that it tests.
-
-// LeavesOutPathInfo reports whether a name ends with the script, even if the path continues after that.
+// LeavesOutPathInfo reports whether a name that try_files or an if tests ends with the script, so that "/a.php/b" passes.
 func LeavesOutPathInfo(r Request, name string) bool {
 	if r.Scope.HandlerInForce() == nil {
 		return false
@@ -50,6 +46,7 @@ func LeavesOutPathInfo(r Request, name string) bool {
 }
 
 // RunsIndexForDirectory reports whether fastcgi_index may name the script of a request, and no test changes or rejects its path.
+// Needed by: location / { fastcgi_index index.php; include fastcgi.conf; fastcgi_pass unix:/s; }
 func RunsIndexForDirectory(r Request, filename *site.Directive) bool {
 	hasIndex := r.Scope.RunsIndexes() && r.Scope.Last("fastcgi_index") != nil && r.Scope.EndsInScriptName(filename.Arg(1))
 	tries := r.Scope.Own["try_files"]
@@ -61,6 +58,7 @@ func RunsIndexForDirectory(r Request, filename *site.Directive) bool {
 }
 
 // ContinuesAfterScript reports whether a location for scripts tests a new path such as "/index.php/a", which names no file.
+// Needed by: rewrite ^/a(.*) /index.php/a$1; location ~ \.php { try_files $uri =404; fastcgi_pass unix:/s; }
 func ContinuesAfterScript(r Request, name string) bool {
 	if r.Scope.HandlerInForce() == nil || r.IsIndex || !strings.Contains(r.URI, ".php") || LeavesOutPathInfo(r, name) {
 		return false
@@ -69,6 +67,7 @@ func ContinuesAfterScript(r Request, name string) bool {
 }
 
 // testsDirectoryAsFile reports whether a location for scripts looks only for a file at the path of a directory. $uri lacks fastcgi_index.
+// Needed by: location = /a/ { try_files $uri =404; fastcgi_index index.php; fastcgi_pass unix:/s; }
 func (r Request) testsDirectoryAsFile(names []string) bool {
 	isOwnPath := r.Scope.HandlerInForce() != nil && r.Scope.Alias() == nil && !slices.Contains(names, "$uri/")
 	return isOwnPath && strings.HasSuffix(r.Settled(r.URI), "/")
@@ -84,6 +83,7 @@ func PossibleCandidates(r Request, names []string) (possible []string, isNoneLef
 
 // WithoutLostPathInfo ends the path of a candidate after its script, as "$fastcgi_script_name" does with a new path. The script
 // then gets PATH_INFO only from a variable that set has filled before.
+// Needed by: rewrite ^ /a.php/b; location / { fastcgi_split_path_info ^(.+\.php)(/.*)$; try_files $fastcgi_script_name =404; fastcgi_pass unix:/s; }
 func WithoutLostPathInfo(r, named Request, name string) Request {
 	info := r.Scope.Param("PATH_INFO").Arg(1)
 	if r.URI == tmpl.Path || !LeavesOutPathInfo(r, name) || info != "" && info != "$fastcgi_path_info" {
@@ -94,9 +94,6 @@ func WithoutLostPathInfo(r, named Request, name string) Request {
 	}
 	return named
 }
-
-// UseMountedForm is the remedy for the forms that routes cannot follow. The manual's form runs the scripts of its directory.
-const UseMountedForm = `write the locations as the manual does in "An application below a path"`
 
 // OrMountedForm returns a remedy, or UseMountedForm if the request's location has a directory of its own, and a location for its scripts.
 func (r Request) OrMountedForm(remedy string) string {
@@ -123,7 +120,8 @@ func WithRestForCapture(r Request) Request {
 	l := r.Scope.Location()
 	dir := l.DirOfCapturedScripts()
 	isLastMatch := r.URI == r.LocatedAs && l.Script.OnlyTestsFiles() // so no later expression has replaced $1
-	if dir == "" || !isLastMatch || !strings.HasPrefix(r.URI, tmpl.Path) || !strings.HasPrefix(r.Zone, dir) || tmpl.IsFixed(r.Variables["1"]) {
+	isInMountZone := dir != "" && strings.HasPrefix(r.URI, tmpl.Path) && strings.HasPrefix(r.Zone, dir)
+	if !isInMountZone || !isLastMatch || tmpl.IsFixed(r.Variables["1"]) {
 		return r
 	}
 	r, rest := r.After(l.Regex.LeadOfTail())
@@ -141,4 +139,88 @@ func (r Request) BeginsWith(template string) bool {
 	return ok && hasLead && r.URI == tmpl.Path && !strings.HasPrefix(group, "?:")
 }
 
-const GiveScriptsALocation = `: move fastcgi_pass into a location for \.php$`
+// CheckDirectoryCandidate reports that a location for scripts does not run a directory's fastcgi_index before its fallback.
+// Needed by: location / { try_files $uri $uri/ /a.php; fastcgi_index index.php; fastcgi_pass unix:/s; }
+func CheckDirectoryCandidate(r Request, name string) []draft.Note {
+	d := r.Scope.Own["try_files"][0]
+	if r.Scope.Last("fastcgi_index") == nil || slices.Contains(d.Args, "=404") || !r.Patterns.Overlap(append(r.PresentPaths(), site.OrdinaryDirectory)...) {
+		return nil
+	}
+	return []draft.Note{site.Note(d, "the candidate "+name+" is left out, so a directory does not run its fastcgi_index"+GiveScriptsALocation)}
+}
+
+// CheckOtherScript is for a location whose SCRIPT_FILENAME is fixed. The proxy also gives that script the headers of the route
+// that matches the script's own path, and nginx does not.
+// Needed by: location /a/ { fastcgi_param SCRIPT_FILENAME /r/b.php; fastcgi_pass unix:/s; } location = /b.php { expires 1h; }
+func CheckOtherScript(r Request, d *site.Directive, script string) []draft.Note {
+	l := r.Server.LocationOf(script)
+	own := headerLines(r.Scope)
+	isForeign := func(d *site.Directive) bool {
+		return !slices.ContainsFunc(own, func(o *site.Directive) bool { return o.Name == d.Name && slices.Equal(o.Args, d.Args) })
+	}
+	if !slices.ContainsFunc(headerLines(l), isForeign) || l.RefusesAll() || !l.MayLendHeaders() {
+		return nil
+	}
+	return []draft.Note{site.Note(d, fmt.Sprintf("the script also gets the headers of line %d: give both locations the same add_header and expires lines", l.Directive.Line))}
+}
+
+func headerLines(s *site.Scope) []*site.Directive {
+	return slices.Concat(s.All("add_header"), s.All("expires"))
+}
+
+// CheckScriptDirectories reports the directories that a route for scripts treats differently from the request's location.
+// Needed by: location ~ \.php(/|$) { fastcgi_pass unix:/s; } (with a directory chart.php in the root)
+func CheckScriptDirectories(r Request) Request {
+	l := r.Scope.Location()
+	if l.Regex == nil {
+		return r
+	}
+	if _, known := r.Conv.scriptNotes[l]; !known {
+		r.Conv.scriptNotes[l] = r.Conv.notesAboutDirectories(l)
+	}
+	return r.With(r.Conv.scriptNotes[l]...)
+}
+
+func (c *Conversion) notesAboutDirectories(l *site.Scope) (notes []draft.Note) {
+	dirs := c.DirectoriesOf(l.Server)
+	isNamedLikeScript := func(d Directory) bool {
+		return strings.HasSuffix(d.Path, ".php") && l.Server.LocationOf(d.Path+"/a") == l
+	}
+	if i := slices.IndexFunc(dirs, isNamedLikeScript); i >= 0 {
+		notes = append(notes, site.Note(l.Directive, "the files in "+dirs[i].OnDisk+" are sent, where nginx takes that directory for a script: rename it, or list it in hide"))
+	}
+	hasSkippedScript := func(d Directory) bool {
+		if dir := WellKnownAround(d.inRoot); dir == "" || IsListable(dir) { // package render lists those
+			return false
+		}
+		return slices.ContainsFunc(ScriptsIn(d.OnDisk), func(name string) bool { return l.Server.LocationOf(d.Path+"/"+name) == l })
+	}
+	if i := slices.IndexFunc(dirs, hasSkippedScript); i >= 0 {
+		notes = append(notes, site.Note(l.Directive, "the scripts in "+dirs[i].OnDisk+" do not run, because a wildcard skips names with a first dot: add them to fastcgi.scripts"))
+	}
+	return notes
+}
+
+// wellKnown is the only directory with a first dot that routes serve. A wildcard skips it all the same.
+const wellKnown = "/.well-known"
+
+// WellKnownAround returns the innermost .well-known in a path, or "".
+func WellKnownAround(name string) string {
+	if at := strings.LastIndex(name+"/", wellKnown+"/"); at >= 0 {
+		return name[:at] + wellKnown
+	}
+	return ""
+}
+
+// IsListable reports whether fastcgi.scripts would take a directory's name as it is.
+func IsListable(dir string) bool { return !strings.ContainsAny(dir, `*?[\`) && utf8.ValidString(dir) }
+
+func ScriptsIn(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir) // the search for links reports what cannot be read
+	for _, e := range entries {
+		if path.Ext(e.Name()) == ".php" {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}

@@ -33,7 +33,6 @@ type Findings struct {
 	downloads   []*DownloadDirectory // see DownloadDirectories
 }
 
-// FindingsOf returns those of a server.
 func (c *Conversion) FindingsOf(s *site.Server) *Findings {
 	if c.found[s] == nil {
 		c.found[s] = &Findings{
@@ -45,10 +44,8 @@ func (c *Conversion) FindingsOf(s *site.Server) *Findings {
 	return c.found[s]
 }
 
-// HasZone reports whether the server has a zone for exactly one path.
 func (f *Findings) HasZone(path string) bool { return f.Zones[pattern.Head{Text: path}] }
 
-// hasZoneBelow reports whether it has one for the paths that begin with a prefix.
 func (f *Findings) hasZoneBelow(prefix string) bool {
 	return f.Zones[pattern.Head{Text: prefix, Open: true}]
 }
@@ -80,31 +77,33 @@ type Doubts struct {
 }
 
 // Add notes that a block uses a pattern.
-func (all *Doubts) Add(block *site.Directive, p *pattern.Pattern) {
-	d := cmp.Or(all.server.PatternLines[p], block)
+// Needed by: location ~ ^/../admin { deny all; }
+func (ds *Doubts) Add(block *site.Directive, p *pattern.Pattern) {
+	d := cmp.Or(ds.server.PatternLines[p], block)
 	if p.CountsBytes {
-		all.Counts = cmp.Or(all.Counts, d)
+		ds.Counts = cmp.Or(ds.Counts, d)
 	}
-	all.IsUnseen = all.IsUnseen || p.MayMatchLess
+	ds.IsUnseen = ds.IsUnseen || p.MayMatchLess
 	for _, source := range p.Doubts {
-		if all.First = cmp.Or(all.First, d); !all.server.OnlyRejects[p] {
-			all.Sources[source] = true
+		if ds.First = cmp.Or(ds.First, d); !ds.server.OnlyRejects[p] {
+			ds.Sources[source] = true
 		}
 	}
 }
 
 // AddMoved notes that a pattern tests a new path, which has a part of the client's. The odd character may be anywhere in the zone.
-func (all *Doubts) AddMoved(p *pattern.Pattern, zone string) {
+// Needed by: rewrite ^/v/(.*) /$1; location ~ ^/a/../ { deny all; }
+func (ds *Doubts) AddMoved(p *pattern.Pattern, zone string) {
 	for _, source := range p.Doubts {
-		if !all.server.OnlyRejects[p] {
+		if !ds.server.OnlyRejects[p] {
 			rest := anchor.ReplaceAllString(strings.TrimPrefix(source, "^"+pattern.Quote(p.Lead)), "$1")
 			moved := "^" + pattern.Quote(zone) + ".*(?:" + strings.TrimPrefix(rest, ".*") + ")"
-			if all.Sources[moved] {
+			if ds.Sources[moved] {
 				continue
 			}
-			all.Sources[moved] = true
+			ds.Sources[moved] = true
 			if re, err := regexp.Compile(moved); err != nil || re.MatchString(zone+"éé") || re.MatchString(zone+"éé/éé.a") {
-				all.Coarse = cmp.Or(all.Coarse, all.server.PatternLines[p])
+				ds.Coarse = cmp.Or(ds.Coarse, ds.server.PatternLines[p])
 			}
 		}
 	}
@@ -114,8 +113,8 @@ func (all *Doubts) AddMoved(p *pattern.Pattern, zone string) {
 var anchor = regexp.MustCompile(`(^|[^\\[:])\^/?`)
 
 // AddUnseen notes that a pattern is taken to match all requests that get to it.
-func (all *Doubts) AddUnseen(p *pattern.Pattern) {
-	all.IsUnseen = all.IsUnseen || len(p.Doubts) > 0 && !all.server.OnlyRejects[p]
+func (ds *Doubts) AddUnseen(p *pattern.Pattern) {
+	ds.IsUnseen = ds.IsUnseen || len(p.Doubts) > 0 && !ds.server.OnlyRejects[p]
 }
 
 // Detour stands for the requests that get a new path, at which a route runs scripts although the path may belong to another location.

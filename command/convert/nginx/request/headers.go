@@ -67,12 +67,10 @@ func (r Request) TypeOfText() string {
 	return ""
 }
 
-// valid_referers gives $invalid_referer its value, as a map for the header Referer would.
+// InvalidReferer is the variable that valid_referers gives its value, as a map for the header Referer would.
+const InvalidReferer = "invalid_referer"
 
-const (
-	InvalidReferer = "invalid_referer"
-	refererScheme  = "^(?i:https?)://"
-)
+const refererScheme = "^(?i:https?)://"
 
 // RefererSettings returns the settings of a template that is $invalid_referer. It returns nil for another one, or if no list says the same.
 func RefererSettings(r Request, template string) []Setting {

@@ -12,38 +12,20 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// A route cannot test a new path. But if that is built from the client's path, a pattern can often name the
-// clients' paths that lead to a location. Only those origins need to be denied for the location's rules.
+// Bypass is a location that nginx chooses for only some of the paths that a template stands for.
+type Bypass struct {
+	Location *site.Scope
+	From     *Request         // as it was when it got the template as its path
+	Paths    *pattern.Pattern // for which that stands
+	Lost     *pattern.Pattern // those of the location's paths that must be denied, once checkBypassed has found them
+	IsDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
+}
 
-// MaxOrigins limits such denials in one zone. Beyond it, a rewrite is denied as a whole, which takes only one route.
-const MaxOrigins = 50
-
-// DenyOrigins has locate deny the requests that may get these bypassed locations. If that is not possible for one of them,
-// it denies none and returns that one.
-func DenyOrigins(patterns *pattern.Comparer, lost []Bypass) *Bypass {
-	lost = slices.DeleteFunc(lost, func(b Bypass) bool { return b.From.Origins.has(b) })
-	origins := make([]*pattern.Pattern, len(lost))
-	for i, b := range lost {
-		if b.From.Found.OriginDenials+len(lost) > MaxOrigins {
-			return &b
-		}
-		prefix := b.Location.PrefixAround()
-		if origins[i] = (*b.From).OriginsOf(prefix, b.Lost); origins[i] == nil { // a simpler target may have some
-			origins[i] = (*b.From).OriginsOf(prefix, site.PatternOf(patterns, b.Location))
-		}
-		if origins[i] == nil {
-			return &b
-		}
-	}
-	for i, b := range lost {
-		r := *b.From
-		r.Origins.done = append(r.Origins.done, b)
-		if r.Pattern = origins[i]; patterns.Overlap(patterns.Prefix(r.Zone), r.Pattern) {
-			r.Origins.Denied = append(r.Origins.Denied, Bypass{Location: b.Location, From: &r})
-			r.Found.OriginDenials++
-		}
-	}
-	return nil
+func WithBypass(r Request, l *site.Scope) Request {
+	from := r
+	from.Bypassed = nil
+	r.Bypassed = append(slices.Clip(r.Bypassed), Bypass{Location: l, From: &from, Paths: r.Paths()})
+	return r
 }
 
 // DeniedOrigins collects what turns out to need a denial while the requests for one new path are followed.
@@ -52,12 +34,43 @@ type DeniedOrigins struct {
 	done   []Bypass
 }
 
-func (all *DeniedOrigins) has(b Bypass) bool {
-	return slices.ContainsFunc(all.done, func(done Bypass) bool { return done.From == b.From && done.Lost.Source == b.Lost.Source })
+func (o *DeniedOrigins) has(b Bypass) bool {
+	return slices.ContainsFunc(o.done, func(done Bypass) bool { return done.From == b.From && done.Lost.Source == b.Lost.Source })
 }
 
-// OriginsOf returns a pattern for the clients' paths whose new path may begin with a prefix and match a target. It returns nil if it finds
-// none that is narrower than the request's own.
+// maxOrigins limits the denials of origins in one zone. Beyond it, a rewrite is denied as a whole, which takes only one route.
+const maxOrigins = 50
+
+// DenyOrigins adds the requests that may get these bypassed locations to their DeniedOrigins. If that is not possible
+// for one of them, it adds none and returns that one.
+func DenyOrigins(patterns *pattern.Comparer, lost []Bypass) *Bypass {
+	lost = slices.DeleteFunc(lost, func(b Bypass) bool { return b.From.Origins.has(b) })
+	origins := make([]*pattern.Pattern, len(lost))
+	for i, b := range lost {
+		if b.From.Found.OriginDenials+len(lost) > maxOrigins {
+			return &b
+		}
+		prefix := b.Location.PrefixAround()
+		if origins[i] = b.From.OriginsOf(prefix, b.Lost); origins[i] == nil { // a simpler target may have some
+			origins[i] = b.From.OriginsOf(prefix, site.PatternOf(patterns, b.Location))
+		}
+		if origins[i] == nil {
+			return &b
+		}
+	}
+	for i, b := range lost {
+		r := *b.From
+		r.Origins.done = append(r.Origins.done, b)
+		if r.Pattern = origins[i]; patterns.Overlap(r.ZonePaths(), r.Pattern) {
+			r.Origins.Denied = append(r.Origins.Denied, Bypass{Location: b.Location, From: &r})
+			r.Found.OriginDenials++
+		}
+	}
+	return nil
+}
+
+// OriginsOf returns a pattern for the clients' paths whose new path may begin with a prefix and match a target. A route cannot
+// test a new path, but it can deny these origins. The result is nil if no pattern is narrower than the request's own.
 func (r Request) OriginsOf(prefix string, target *pattern.Pattern) *pattern.Pattern {
 	if r.IsIndex {
 		return nil
@@ -68,12 +81,10 @@ func (r Request) OriginsOf(prefix string, target *pattern.Pattern) *pattern.Patt
 		template = strings.NewReplacer(tmpl.Path, r.Zone+"${1}", tmpl.Rest, "${1}").Replace(template)
 	}
 	key := [4]string{from.Source, template, prefix, target.Source}
-	origins, isKnown := r.Conv.origins[key]
-	if !isKnown {
-		origins = from.Origins(template, prefix, target)
-		r.Conv.origins[key] = origins
+	if _, isKnown := r.Conv.origins[key]; !isKnown {
+		r.Conv.origins[key] = from.Origins(template, prefix, target)
 	}
-	switch zone := r.ZonePaths(); {
+	switch zone, origins := r.ZonePaths(), r.Conv.origins[key]; {
 	case origins == nil, r.Patterns.Covers(origins, zone, r.Pattern):
 		return nil
 	case from == r.Pattern:
@@ -83,10 +94,8 @@ func (r Request) OriginsOf(prefix string, target *pattern.Pattern) *pattern.Patt
 	}
 }
 
-// The proxy judges a new path by the routes that a client gets who asks for that path itself. Such a client may have another
-// way through the file than the rewritten request, and then no route has the rules.
-
 // ReadsChange reports whether a step names a variable to which a request's way so far has given another value.
+// Needed by: rewrite ^/v\d/(.*) /$1? last; location /admin/ { if ($arg_key != a) { return 403; } }
 func ReadsChange(r Request, d *site.Directive) bool {
 	return slices.ContainsFunc(r.Site.VariablesIn(strings.Join(d.Args, " ")), func(name string) bool {
 		_, isSet := r.Variables[name]
@@ -96,16 +105,15 @@ func ReadsChange(r Request, d *site.Directive) bool {
 }
 
 // ReachesDirectly reports whether the server's own steps let a client's request for the new path get to the location.
+// The proxy judges a new path by the routes of that request, so otherwise no route has the rules.
+// Needed by: rewrite ^/v\d/(.*) /$1 last; rewrite ^/admin/ /a redirect; location /admin/ { deny all; }
 func ReachesDirectly(r Request, b Bypass) bool {
 	if b.From.Cause.Name != "rewrite" { // after all other causes, nginx runs these steps for the new path too
 		return true
 	}
-	paths := []*pattern.Pattern{b.Paths, b.Location.Regex}
-	if b.Location.Regex == nil {
-		paths[1] = r.Patterns.Prefix(b.Location.Path)
-	}
+	paths := []*pattern.Pattern{b.Paths, cmp.Or(b.Location.Regex, r.Patterns.Prefix(b.Location.Path))}
 	if HasSlashTwiceAfterVariable(*b.From) { // the proxy looks up the path with one of them
-		paths[0] = r.Patterns.Prefix((*b.From).PathLead())
+		paths[0] = r.Patterns.Prefix(b.From.PathLead())
 	}
 	hasPassed := true
 	for _, st := range r.Server.Script.Steps {
@@ -151,25 +159,9 @@ func isPresentPath(name string) bool {
 	return name != "request_uri" && site.NamesPath.MatchString("$"+name)
 }
 
-// Bypass is a location that nginx chooses for only some of the paths that a template stands for.
-type Bypass struct {
-	Location *site.Scope
-	From     *Request         // as it was when it got the template as its path
-	Paths    *pattern.Pattern // for which that stands
-	Lost     *pattern.Pattern // those of the location's paths that must be denied, once checkBypassed has found them
-	IsDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
-}
-
-// WithBypass returns a request whose present path may also have had a location.
-func WithBypass(r Request, l *site.Scope) Request {
-	from := r
-	from.Bypassed = nil
-	r.Bypassed = append(slices.Clip(r.Bypassed), Bypass{Location: l, From: &from, Paths: r.Paths()})
-	return r
-}
-
 // TakesClientsPath reports whether the new path only adds an ending to the client's, and nginx would already have chosen the location
 // for the client's path. Then the ending cannot lead there.
+// Needed by: location ~ /docs/ { expires 1h; }
 func TakesClientsPath(r Request, b Bypass) bool {
 	ending, keepsPath := strings.CutPrefix(b.From.URI, tmpl.Path)
 	l := b.Location
@@ -190,6 +182,19 @@ func MatchesWithoutEnding(patterns *pattern.Comparer, p, paths *pattern.Pattern,
 	matchesBefore := patterns.Compiled("(?:" + WithoutEnd(p) + ").*" + pattern.Quote(ending) + "$")
 	return matchesBefore != nil && patterns.Covers(matchesBefore, p, paths)
 }
+
+// WithoutEnd returns an expression for those matches of a pattern that do not depend on where the path ends.
+func WithoutEnd(p *pattern.Pattern) string {
+	const never = `[^\s\S]`
+	source := beforeWord.ReplaceAllString(openEnd.ReplaceAllString(p.Source, "$1"), "${1}"+never)
+	return strings.NewReplacer("$", never, `\z`, never, `\B`, never).Replace(source)
+}
+
+// beforeWord finds a \b that does not follow a letter or a digit. It may match only because a word is appended to the path.
+var beforeWord = regexp.MustCompile(`(^|\W|\\\w)\\b`)
+
+// openEnd finds the end of a pattern after which a path may go on.
+var openEnd = regexp.MustCompile(`(\.[*+]\)?)\$$`)
 
 // isTriedBefore reports whether nginx has tried a location's expression for the paths that get another location, which may be nil.
 func isTriedBefore(l *site.Scope, chosen *site.Scope) bool {
@@ -218,6 +223,7 @@ func ClientPathsFor(r Request, target *pattern.Pattern) *pattern.Pattern {
 }
 
 // HasException reports whether an earlier expression opens some of the paths in a request's zone that a location would reject.
+// Needed by: error_page 403 https://a.test/; rewrite ^/v\d/(.*)$ /b/$1 last; location ~ a\.sql$ { } location ~ \.sql$ { deny all; }
 func HasException(r Request, l *site.Scope) bool {
 	earlier := l.Parent.Regexes[:max(slices.Index(l.Parent.Regexes, l), 0)]
 	return slices.ContainsFunc(earlier, func(o *site.Scope) bool {
@@ -228,6 +234,7 @@ func HasException(r Request, l *site.Scope) bool {
 var lastCapture = regexp.MustCompile(`^([^$]*/)\$\{(\d)\}$`)
 
 // EndingDecides reports whether a request's new path ends like the client's, and a location's expression tests only that ending.
+// Needed by: error_page 403 https://a.test/; rewrite ^/v\d/(.*)$ /b/$1 last; location ~ \.sql$ { deny all; }
 func EndingDecides(r Request, l *site.Scope) bool {
 	found := lastCapture.FindStringSubmatch(r.URI)
 	if found == nil || r.Pattern == nil {
@@ -249,6 +256,7 @@ func TestsOnlyRest(patterns *pattern.Comparer, p *pattern.Pattern, dir string) b
 
 // GuardsOtherwise reports whether a location keeps a request out by something that is no rule in a route. What the request meets on
 // its own way does not count.
+// Needed by: rewrite ^/v\d/(.*) /$1 last; location /admin/ { try_files /none =403; }
 func GuardsOtherwise(r Request, l *site.Scope) bool {
 	met, lines := []*site.Scope{r.Scope.Location()}, l.Fallbacks()
 	if r.Scope != r.Server.Scope { // otherwise it may still get any location

@@ -2,8 +2,6 @@ package request
 
 import (
 	"cmp"
-	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,9 +12,8 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// nginx joins the parts of a new path as text. A route joins decoded parts, with one slash between them.
-
-// CheckEscapes reports a new path that contains $request_uri. Routes have only the decoded path.
+// CheckEscapes reports a new path that contains $request_uri. nginx joins the parts of a path as text, and a route joins decoded parts.
+// Needed by: location /a/ { proxy_pass http://app/b$request_uri; }
 func (r Request) CheckEscapes(d *site.Directive, target string) Request {
 	if !tmpl.HasTargetInPath(target) {
 		return r
@@ -24,6 +21,7 @@ func (r Request) CheckEscapes(d *site.Directive, target string) Request {
 	return r.With(site.Note(d, "the new path is decoded and cleaned, where nginx takes $request_uri as it was sent: use $uri and $args instead, if the application needs no escapes such as %2F"))
 }
 
+// TwoSlashes and RemoveSlash make the message for a path whose parts a route joins with only one slash.
 const (
 	TwoSlashes  = "the new path has one slash where nginx may write two"
 	RemoveSlash = ": remove one of them from this line"
@@ -49,6 +47,7 @@ func (r Request) MayHaveTwoSlashes() bool {
 }
 
 // CheckSlashes reports a path for a client or an application in which nginx may have two slashes in a row.
+// Needed by: location /a { proxy_pass http://app/; }
 func CheckSlashes(r Request, d *site.Directive, path string) Request {
 	if !HasSlashTwiceAtVariable(r, path) {
 		return r
@@ -70,6 +69,7 @@ func CheckForwardedSlashes(r Request) Request {
 
 // HasSlashTwiceAfterVariable reports whether a slash in a request's new path may follow another, because the variable
 // before it is empty or ends in one.
+// Needed by: location / { rewrite ^/a/(.*) /b/$1/edit break; proxy_pass http://app; }
 func HasSlashTwiceAfterVariable(r Request) bool {
 	if _, isKnown := r.KnownPath(); isKnown || r.IsIndex || !strings.Contains(r.URI, "}/") {
 		return false
@@ -78,19 +78,79 @@ func HasSlashTwiceAfterVariable(r Request) bool {
 	return !r.Patterns.Covers(twice, r.ZonePaths(), r.Pattern, r.OriginsOf("", twice))
 }
 
+var (
+	// urlMark finds the marks for parts of the client's URL, other than its whole query.
+	urlMark = regexp.MustCompile(`\$\{(path|rest|target\d?|\d+)\}`)
+	// withQuerySyntax matches the characters of a path that mean something else in a query.
+	withQuerySyntax = pattern.Must("[&+%]")
+	finalPathMark   = regexp.MustCompile(tmpl.PathMark.String() + "$")
+)
+
+// CheckQuery reports how a new query differs. nginx joins its parts as text, and Rondel keeps a client from changing its parameters.
+// Needed by: rewrite ^/a$ /b?from=a permanent;
+func (r Request) CheckQuery(d *site.Directive, query string) Request {
+	own, keeps := tmpl.OwnQuery(query)
+	var names, cases []string
+	for parameter := range strings.SplitSeq(own, "&") {
+		if name, _, _ := strings.Cut(parameter, "="); name != "" && tmpl.IsFixed(name) {
+			names = append(names, name)
+		}
+	}
+	if keeps && names != nil {
+		cases = append(cases, `if a client sends its own parameter "`+strings.Join(site.Unique(names), `" or "`)+`", which Rondel drops`)
+	}
+	if parts := r.Settled(strings.Join(urlMark.FindAllString(own, -1), "")); r.Patterns.Overlap(r.TextsOf("/"+parts), withQuerySyntax) {
+		cases = append(cases, "if the text that it takes from the URL has an &, + or %, which Rondel escapes")
+	}
+	if cases == nil {
+		return r
+	}
+	return r.With(site.Note(d, "the new query differs "+strings.Join(cases, ", or ")+": remove the parameter from this line if nothing reads it, or else check that the site's links and forms make no such requests"))
+}
+
+// WithQueryOfPath is for a URL in proxy_pass after a rewrite to $request_uri. For nginx, the client's query is then the end of
+// the path. So the application gets it if the URL ends in a part of the path that can hold it.
+// Needed by: location /a/ { rewrite ^ $request_uri; rewrite ^/a/(.*) $1 break; proxy_pass http://app/$1; }
+func WithQueryOfPath(r Request, pass *site.Directive) Request {
+	outcome := "the application gets no query"
+	if end := finalPathMark.FindString(r.URI); end != "" && r.Patterns.Overlap(r.TextsOf("/"+end), r.Patterns.Compiled(`\?a=b$`)) {
+		r.Query, outcome = tmpl.Query, "the application gets the client's query"
+	}
+	return r.With(site.Note(pass, outcome+", where nginx passes what this URL has of $request_uri: to remove a prefix and keep all escapes, use strip_prefix without clean_path"))
+}
+
+// WithoutLostParameters keeps the fallback of try_files if only its query has a variable that is missing or misplaced.
+// Needed by: location / { try_files $uri /a.html?a=$cookie_a; }
+func WithoutLostParameters(r Request, d *site.Directive) Request {
+	if d.Name != "try_files" {
+		return r
+	}
+	if path, ok := strings.CutSuffix(r.URI, tmpl.Query); ok && r.Query == "" {
+		last := tmpl.Variable.FindAllString(d.Arg(len(d.Args)-1), -1)
+		r.URI, r.Query = path, tmpl.Query
+		return r.With(site.Note(d, "the fallback gets "+last[len(last)-1]+" as its query, where nginx appends it to the path: put $is_args before it if that is meant"))
+	}
+	if start, ok := strings.CutSuffix(strings.Replace(r.Query, tmpl.Path+"?"+tmpl.Query, tmpl.Target, 1), tmpl.Target); ok { // nginx lets the client's query follow in that parameter
+		r.Query = start + tmpl.Path + "&" + tmpl.Query
+		r = r.With(site.Note(d, "the fallback's last parameter has only the decoded path, and the client's query follows as further parameters: write $uri&$args if that is meant"))
+	}
+	var kept []string
+	for parameter := range strings.SplitSeq(r.Query, "&") {
+		if parameter == tmpl.Query || tmpl.IsOfPath(parameter) {
+			kept = append(kept, parameter)
+		} else {
+			r = r.With(site.Note(d, "the fallback lacks a parameter: "+r.Site.Lacks(d, parameter)))
+		}
+	}
+	r.Query = strings.Join(kept, "&")
+	return r
+}
+
 // Choice is a location with the patterns that a path must match to get it.
 type Choice struct {
 	Patterns  []*pattern.Pattern
 	Location  *site.Scope
 	AddsSlash bool // the path is the location's without its final slash
-}
-
-func RegexChoices(regexes []*site.Scope, within ...*pattern.Pattern) (list []Choice) {
-	for _, l := range regexes {
-		own := append(slices.Clip(within), l.Regex)
-		list = append(append(list, RegexChoices(l.Regexes, own...)...), Choice{Patterns: own, Location: l})
-	}
-	return list
 }
 
 // ChoicesIn returns the locations for the paths of a zone, in the order in which nginx prefers them.
@@ -127,8 +187,9 @@ func findChoices(patterns *pattern.Comparer, s *site.Server, zone string) []Choi
 			return !slices.Equal(theirs, regexes)
 		}
 		nested := len(own) - len(regexes)
-		if nested >= 0 && slices.Equal(own[nested:], regexes) && !slices.ContainsFunc(partial[i+1:], isRelated) &&
-			(nested == 0 || !slices.ContainsFunc(partial[:i], func(o *site.Scope) bool { return strings.HasPrefix(o.Path, l.Path) })) {
+		sharesRegexes := nested >= 0 && slices.Equal(own[nested:], regexes) && !slices.ContainsFunc(partial[i+1:], isRelated)
+		isBelow := func(o *site.Scope) bool { return strings.HasPrefix(o.Path, l.Path) }
+		if sharesRegexes && (nested == 0 || !slices.ContainsFunc(partial[:i], isBelow)) {
 			before, after = append(before, RegexChoices(own[:nested], self.Patterns...)...), append(after, self)
 		} else {
 			before = append(append(before, RegexChoices(own, self.Patterns...)...), self)
@@ -137,101 +198,13 @@ func findChoices(patterns *pattern.Comparer, s *site.Server, zone string) []Choi
 	return slices.Concat(first, before, RegexChoices(regexes), after, []Choice{{Location: base}})
 }
 
-var (
-	// urlMark finds the marks for parts of the client's URL, other than its whole query.
-	urlMark = regexp.MustCompile(`\$\{(path|rest|target\d?|\d+)\}`)
-	// withQuerySyntax matches the characters of a path that mean something else in a query.
-	withQuerySyntax = pattern.Must("[&+%]")
-)
-
-// CheckQuery reports how a new query differs. nginx joins its parts as text, and Rondel keeps a client from changing its parameters.
-func (r Request) CheckQuery(d *site.Directive, query string) Request {
-	own, keeps := tmpl.OwnQuery(query)
-	var names, cases []string
-	for parameter := range strings.SplitSeq(own, "&") {
-		if name, _, _ := strings.Cut(parameter, "="); name != "" && tmpl.IsFixed(name) {
-			names = append(names, name)
-		}
+// RegexChoices returns the choices for some locations with expressions, each after those of the locations within it.
+func RegexChoices(regexes []*site.Scope, within ...*pattern.Pattern) (list []Choice) {
+	for _, l := range regexes {
+		own := append(slices.Clip(within), l.Regex)
+		list = append(append(list, RegexChoices(l.Regexes, own...)...), Choice{Patterns: own, Location: l})
 	}
-	if keeps && names != nil {
-		cases = append(cases, `if a client sends its own parameter "`+strings.Join(site.Unique(names), `" or "`)+`", which Rondel drops`)
-	}
-	if parts := r.Settled(strings.Join(urlMark.FindAllString(own, -1), "")); r.Patterns.Overlap(r.TextsOf("/"+parts), withQuerySyntax) {
-		cases = append(cases, "if the text that it takes from the URL has an &, + or %, which Rondel escapes")
-	}
-	if cases == nil {
-		return r
-	}
-	return r.With(site.Note(d, "the new query differs "+strings.Join(cases, ", or ")+": remove the parameter from this line if nothing reads it, or else check that the site's links and forms make no such requests"))
-}
-
-var finalPathMark = regexp.MustCompile(tmpl.PathMark.String() + "$")
-
-// WithQueryOfPath is for a URL in proxy_pass after a rewrite to $request_uri. For nginx, the client's query is then the end of
-// the path. So the application gets it if the URL ends in a part of the path that can hold it.
-func WithQueryOfPath(r Request, pass *site.Directive) Request {
-	outcome := "the application gets no query"
-	if end := finalPathMark.FindString(r.URI); end != "" && r.Patterns.Overlap(r.TextsOf("/"+end), r.Patterns.Compiled(`\?a=b$`)) {
-		r.Query, outcome = tmpl.Query, "the application gets the client's query"
-	}
-	return r.With(site.Note(pass, outcome+", where nginx passes what this URL has of $request_uri: to remove a prefix and keep all escapes, use strip_prefix without clean_path"))
-}
-
-const (
-	MaxIndexZones       = 200       // of a server, for the directories on this machine
-	MaxDirectoryMatches = 2_000_000 // of the servers' steps with all directories
-)
-
-// HasZonesForIndexes reports whether the directories whose index gets a location's expression all lie in other zones than the request's.
-func (r Request) HasZonesForIndexes(l *site.Scope) bool {
-	if l.Regex == nil || r.URI != tmpl.Path+"/"+r.IndexName || strings.Contains(r.IndexName, "/") {
-		return false
-	}
-	if paths := l.WholePaths(); paths != nil {
-		lacksZone := func(file string) bool {
-			dir, name := path.Split(file)
-			return name == r.IndexName && dir != r.Zone && !r.Found.HasZone(dir)
-		}
-		return !slices.ContainsFunc(paths, lacksZone)
-	}
-	around, _ := r.Server.Descend(l.Regex.Lead, false)
-	return around.IsZone() && len(around.Path) > len(r.Zone)
-}
-
-func IsDirectory(name string) bool {
-	info, err := os.Stat(name)
-	return err == nil && info.IsDir()
-}
-
-// WithoutLostParameters keeps the fallback of try_files if only its query has a variable that is missing or misplaced.
-func WithoutLostParameters(r Request, d *site.Directive) Request {
-	if d.Name != "try_files" {
-		return r
-	}
-	if path, ok := strings.CutSuffix(r.URI, tmpl.Query); ok && r.Query == "" {
-		last := tmpl.Variable.FindAllString(d.Arg(len(d.Args)-1), -1)
-		r.URI, r.Query = path, tmpl.Query
-		return r.With(site.Note(d, "the fallback gets "+last[len(last)-1]+" as its query, where nginx appends it to the path: put $is_args before it if that is meant"))
-	}
-	if start, ok := strings.CutSuffix(strings.Replace(r.Query, tmpl.Path+"?"+tmpl.Query, tmpl.Target, 1), tmpl.Target); ok { // nginx lets the client's query follow in that parameter
-		r.Query = start + tmpl.Path + "&" + tmpl.Query
-		r = r.With(site.Note(d, "the fallback's last parameter has only the decoded path, and the client's query follows as further parameters: write $uri&$args if that is meant"))
-	}
-	var kept []string
-	for parameter := range strings.SplitSeq(r.Query, "&") {
-		if parameter == tmpl.Query || tmpl.IsOfPath(parameter) {
-			kept = append(kept, parameter)
-		} else {
-			r = r.With(site.Note(d, "the fallback lacks a parameter: "+r.Site.Lacks(d, parameter)))
-		}
-	}
-	r.Query = strings.Join(kept, "&")
-	return r
-}
-
-// TopDirectory returns the path that a template has for the zone's own directory, without the final slash.
-func (r Request) TopDirectory(uri string) string {
-	return strings.TrimSuffix(strings.ReplaceAll(uri, tmpl.Path, strings.TrimSuffix(r.Lead(tmpl.Path), "/")), "/")
+	return list
 }
 
 // IsTakenEarlier reports whether an expression takes a path away from the request's location.
@@ -239,59 +212,4 @@ func (r Request) IsTakenEarlier(path string) bool {
 	_, regexes := r.Server.Descend(path, true)
 	i, l := slices.IndexFunc(regexes, func(l *site.Scope) bool { return l.Regex.Matches(path) }), r.Scope.Location()
 	return i >= 0 && l == r.First && regexes[i] != l && regexes[i] != l.Parent
-}
-
-// HasFallback reports whether a request for a missing file may get something else than a plain 404.
-func (r Request) HasFallback() bool {
-	return r.OnlyFiles || r.Scope.Own["try_files"] != nil || r.Scope.ErrorPage(404) != nil
-}
-
-// GoesOnAfterNewPath reports whether a request has got a fixed path below the root, and gets another page if nothing is there.
-func (r Request) GoesOnAfterNewPath() bool {
-	tries := r.Scope.Own["try_files"]
-	triesAnother := tries != nil && !strings.HasPrefix(tries[0].Arg(len(tries[0].Args)-1), "=")
-	return tmpl.IsFixed(r.URI) && r.URI != "/" && (triesAnother || r.OnlyFiles || r.Scope.Replaces(404))
-}
-
-// JoinsIndexWithoutSlash reports whether a request's one path ends in a slash, and its file in an alias does not. nginx adds none before the index.
-func JoinsIndexWithoutSlash(r Request, uri string) bool {
-	own := r.Settled(r.URI)
-	if r.Scope.Alias() == nil || uri != strings.TrimRight(r.URI, "/") || !tmpl.IsFixed(own) || !strings.HasSuffix(own, "/") {
-		return false
-	}
-	_, file := r.File()
-	return tmpl.IsFixed(r.Settled(file)) && !strings.HasSuffix(r.Settled(file), "/")
-}
-
-var DirectoryPath = pattern.Must("/$")
-
-// LacksSlash reports whether all these requests name a directory without its final slash.
-func (r Request) LacksSlash(uri string) bool {
-	if r.Exact {
-		return uri == tmpl.Path && !strings.HasSuffix(r.Zone, "/")
-	}
-	return uri == tmpl.Path && !r.Patterns.Overlap(r.ZonePaths(), r.Pattern, DirectoryPath)
-}
-
-// WithoutEnd returns an expression for those matches of a pattern that do not depend on where the path ends.
-func WithoutEnd(p *pattern.Pattern) string {
-	const never = `[^\s\S]`
-	source := beforeWord.ReplaceAllString(openEnd.ReplaceAllString(p.Source, "$1"), "${1}"+never)
-	return strings.NewReplacer("$", never, `\z`, never, `\B`, never).Replace(source)
-}
-
-// beforeWord finds a \b that does not follow a letter or a digit. It may match only because a word is appended to the path.
-var beforeWord = regexp.MustCompile(`(^|\W|\\\w)\\b`)
-
-// openEnd finds the end of a pattern after which a path may go on.
-var openEnd = regexp.MustCompile(`(\.[*+]\)?)\$$`)
-
-// LeavesToLongerZone reports whether a directory of the request's zone is below the prefix of another one, which gets its requests.
-func (r Request) LeavesToLongerZone(dir string) bool {
-	for end := len(r.Zone); end < len(dir); end++ {
-		if dir[end] == '/' && r.Found.hasZoneBelow(dir[:end+1]) {
-			return true
-		}
-	}
-	return false
 }

@@ -37,7 +37,8 @@ func (r Request) RawPart(value string) string {
 		return draft.Method
 	case strings.HasPrefix(name, "http_") && name != "http_":
 		header := textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name[len("http_"):], "_", "-"))
-		if (r.Server.ReadsUnderscores() || r.Listener.Fallback.ReadsUnderscores()) && header != "User-Agent" && header != "X-Forwarded-For" { // nginx looks these two up by their names
+		readsUnderscores := r.Server.ReadsUnderscores() || r.Listener.Fallback.ReadsUnderscores()
+		if readsUnderscores && header != "User-Agent" && header != "X-Forwarded-For" { // nginx looks these two up by their names
 			header = strings.ReplaceAll(header, "-", "_")
 		}
 		return draft.Header + header
@@ -50,24 +51,29 @@ func (r Request) RawPart(value string) string {
 }
 
 // hasSameProtocols reports whether clients use the same version of HTTP with both servers. With TLS, Rondel always offers HTTP/2.
+// Needed by: listen 443 ssl; if ($server_protocol != HTTP/1.1) { return 403; }
 func (r Request) hasSameProtocols() bool {
 	offersHTTP2 := func(listen *site.Directive) bool { return slices.Contains(listen.Args, "http2") }
 	return !r.Listener.TLS || r.Server.IsOn("http2") || slices.ContainsFunc(r.Listener.Lines, offersHTTP2)
 }
 
-// rawPatterns returns those for an expression, or nil if it has no form in RE2.
+// knowsClient reports whether the proxy has the text of $remote_addr for a request. On a listener for both families, nginx writes "::ffff:10.0.0.1".
+// Needed by: listen [::]:80 ipv6only=off; if ($remote_addr = 10.0.0.1) { return 403; }
+func knowsClient(r Request) bool {
+	return r.Site.WhyOtherClient(r.Server) == "" && !r.Listener.IsDualStack
+}
+
 func (c *Conversion) rawPatterns(t site.Test) []*pattern.Pattern {
 	key := site.Test{Text: t.Text, IgnoresCase: t.IgnoresCase}
-	list, known := c.rawForms[key]
-	if !known {
-		list, _ = pattern.RawFromPCRE(t.Text, t.IgnoresCase) // nil is reported where it is used
-		c.rawForms[key] = list
+	if _, known := c.rawForms[key]; !known {
+		c.rawForms[key], _ = pattern.RawFromPCRE(t.Text, t.IgnoresCase) // nil is reported where it is used
 	}
-	return list
+	return c.rawForms[key]
 }
 
 // ListOf returns the list that a value passes if it passes a test, or nil.
 func (c *Conversion) ListOf(t site.Test) (list draft.List) {
+	isNoPlainItem := strings.IndexAny(t.Text, "~!") == 0 || strings.ContainsFunc(t.Text, unicode.IsControl)
 	switch {
 	case t.Network.IsValid():
 		list = draft.List{draft.Network(t.Network)}
@@ -75,7 +81,7 @@ func (c *Conversion) ListOf(t site.Test) (list draft.List) {
 		list = draft.List{"!", "!0"}
 	case t.IsRegex:
 		list = itemsOf(c.rawPatterns(t))
-	case t.IgnoresCase && strings.ContainsFunc(t.Text, unicode.IsLetter), strings.IndexAny(t.Text, "~!") == 0, strings.ContainsFunc(t.Text, unicode.IsControl):
+	case t.IgnoresCase && strings.ContainsFunc(t.Text, unicode.IsLetter), isNoPlainItem:
 		t.Text, t.IsRegex = "^"+pattern.Quote(t.Text)+"$", true
 		return c.ListOf(t)
 	default:
@@ -87,7 +93,6 @@ func (c *Conversion) ListOf(t site.Test) (list draft.List) {
 	return list
 }
 
-// itemsOf returns the list that a value passes if it matches one of some patterns.
 func itemsOf(patterns []*pattern.Pattern) (list draft.List) {
 	for _, p := range patterns {
 		if p.Except != nil {
@@ -126,7 +131,6 @@ type Taken struct {
 	rest *Taken
 }
 
-// With returns the list with one more condition.
 func (t *Taken) With(when draft.When) *Taken { return &Taken{draft.Key(when), t} }
 
 func (t *Taken) Has(when draft.When) bool {
@@ -138,54 +142,11 @@ func (t *Taken) Has(when draft.When) bool {
 	return false
 }
 
-// Setting is the value of a variable for the requests in which a part passes a list.
-type Setting struct {
-	Part       string
-	List       draft.List
-	Value      string
-	Test       site.Test // that of the list
-	IsTemplate bool      // the value's variables are replaced already
-}
-
-// FlagSetting is the setting of an if, with those of the lines before it.
-type FlagSetting struct {
-	Setting
-	Earlier *FlagSetting
-}
-
-func (s *FlagSetting) LastFirst() (settings []Setting) {
-	for ; s != nil; s = s.Earlier {
-		settings = append(settings, s.Setting)
-	}
-	return settings
-}
-
-// IsOfNginx finds the variables that nginx gives a value, and that set may change.
-var IsOfNginx = regexp.MustCompile(`^(arg|cookie|http|sent|upstream|geoip)_|^invalid_referer$|_browser$`)
-
-// isUnset reports whether a variable without a value is empty, because only a set in another branch defines it. That holds
-// for headers and URLs. A condition may be a guard, so there the variable stays unknown: a file that the converter does not see may define it.
-func isUnset(r Request, name string) bool {
-	d := r.Server.FirstSets[name]
-	if !r.isAnswered || d == nil || r.Site.DefinedBy[name] != "" || IsOfNginx.MatchString(name) {
-		return false
-	}
-	r.Conv.Log.Remark(d, d.Arg(0)+" is empty for requests that meet no set: if a map or geo in another file defines it too, include that file")
-	return true
-}
-
-// Answered returns the request for the values in its answer.
-func (r Request) Answered() Request {
-	r.isAnswered = true
-	return r
-}
-
-// A switch is a file that an if tests by the same name for all requests, as in "if (-f /srv/down) { return 503; }".
-
 // switchTests has the states of a file that pass each of nginx's tests.
 var switchTests = map[string]draft.List{"-f": {"regular"}, "-d": {"directory"}, "-e": {"regular", "directory"}}
 
-// SwitchOf returns the key and the list in when.raw for an if that tests a switch. The key is "" for other conditions.
+// SwitchOf returns the key and the list in when.raw for an if that tests a switch: a file with the same name for all
+// requests, as in "if (-f /srv/down) { return 503; }". The key is "" for other conditions.
 func SwitchOf(r Request, d *site.Directive) (part string, states draft.List) {
 	operator, isNegated := strings.CutPrefix(d.Arg(0), "!")
 	states = switchTests[operator]
@@ -207,6 +168,7 @@ var identifies = regexp.MustCompile(`^(binary_|realip_)?remote_|^ssl_client_|^pr
 
 // SortsClients reports whether an if may keep clients from the usual answer without an error. Another root or upstream is
 // mostly a variant of the site, so it counts only if the client's address or name chooses it.
+// Needed by: location / { if ($realip_remote_addr != 10.0.0.1) { root /open; } }
 func SortsClients(r Request, st *site.Step) bool {
 	if st.RedirectsOrRewrites() {
 		return r.Site.IsAboutClients(st.Directive)
@@ -220,6 +182,7 @@ func SortsClients(r Request, st *site.Step) bool {
 }
 
 // IsTakenToExist reports whether an if counts a request's new path as a file. Another fixed path may be a page of the application.
+// Needed by: location / { if (!-e $request_filename) { rewrite ^ /a.html last; } }
 func (r Request) IsTakenToExist(d *site.Directive) bool {
 	switch {
 	case !r.Internal || r.Rewritten:

@@ -2,7 +2,6 @@ package request
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,9 +34,9 @@ type Request struct {
 	MediaType string         // of its file, if its location decides that
 	MaxBody   site.BodyLimit // the lowest of the locations on its way
 
-	URI, Query string                  // the present ones, as templates
+	URI, Query string                  // the current ones, as templates
 	Variables  map[string]string       // also the captures
-	Settings   map[string]*FlagSetting // of flags; they come before the value in variables
+	Settings   map[string]*FlagSetting // of flags; they come before the value in Variables
 	Unread     []string                // variables of maps that only this location's headers use, so nginx has not read them before a fallback
 	Scope      *site.Scope
 	NoDirAt    string      // a path at which the tests so far have let no directory pass
@@ -51,7 +50,7 @@ type Request struct {
 	Condition    *site.Directive   // the last if that has held
 	TestedBy     []*site.Directive // the ifs that have found its file missing
 	Hops, Maps   int
-	MapRoutes    int            // into how many routes splitValues has divided the requests so far, or 0
+	MapRoutes    int            // into how many routes maps have divided the requests so far, or 0
 	Internal     bool           // nginx has redirected it
 	Rewritten    bool           // since the location was chosen, so another is due
 	Broken       bool           // by "rewrite … break", so proxy_pass keeps the path
@@ -67,7 +66,7 @@ type Request struct {
 	Origins      *DeniedOrigins // is shared by all requests that got this path together
 }
 
-// NewRequest returns one that stands for all requests to a server, before any step.
+// NewRequest returns the request that stands for all requests to a server, before any step.
 func (c *Conversion) NewRequest(s *site.Server, l *site.Listener) Request {
 	return Request{Conv: c, Site: c.Site, Patterns: c.Patterns, Found: c.FindingsOf(s), Server: s, Listener: l, Scope: s.Scope, URI: tmpl.Path, Query: tmpl.Query}
 }
@@ -83,21 +82,15 @@ func (r Request) Without(p *pattern.Pattern) Request {
 	return r
 }
 
-// IsOwnIndex reports whether the present path is that of the index of the directory that the client has named.
-func (r Request) IsOwnIndex() bool { return r.IndexName != "" && r.URI == tmpl.Path+"/"+r.IndexName }
-
-func (r Request) Set(name, value string) Request {
-	variables := map[string]string{}
-	maps.Copy(variables, r.Variables)
-	variables[name], r.Variables = value, variables
-	if r.Settings[name] != nil {
-		r.Settings = maps.Clone(r.Settings)
-		delete(r.Settings, name)
-	}
+// Answered returns the request for the values in its answer.
+func (r Request) Answered() Request {
+	r.isAnswered = true
 	return r
 }
 
-// ZonePaths returns the pattern for the paths that begin with the zone.
+// IsOwnIndex reports whether the present path is that of the index of the directory that the client has named.
+func (r Request) IsOwnIndex() bool { return r.IndexName != "" && r.URI == tmpl.Path+"/"+r.IndexName }
+
 func (r Request) ZonePaths() *pattern.Pattern { return r.Patterns.Prefix(r.Zone) }
 
 // KnownPath returns the present path, if it is the same for all these requests.
@@ -143,6 +136,17 @@ func (r Request) PathLead() string {
 // Paths returns a pattern for what the present path may be.
 func (r Request) Paths() *pattern.Pattern { return r.TextsOf(r.URI) }
 
+// PresentPaths returns the patterns that a request's present path matches.
+func (r Request) PresentPaths() []*pattern.Pattern {
+	switch r.URI {
+	case tmpl.Path:
+		return []*pattern.Pattern{r.ZonePaths(), r.Pattern}
+	case r.LocatedAs:
+		return []*pattern.Pattern{r.Paths(), r.Scope.Location().Regex}
+	}
+	return []*pattern.Pattern{r.Paths()}
+}
+
 // TextsOf returns a pattern for what a template may stand for.
 func (r Request) TextsOf(template string) *pattern.Pattern {
 	source := "^"
@@ -172,43 +176,6 @@ func (r Request) Narrowed(p *pattern.Pattern) Request {
 	return r
 }
 
-// WithoutCaptures empties the numbered ones, as nginx does whenever an expression matches, or an if or a rewrite tries one.
-func (r Request) WithoutCaptures() Request {
-	if _, ok := r.Variables["1"]; ok {
-		r.Variables = maps.Clone(r.Variables)
-		for n := 1; n <= 9; n++ {
-			delete(r.Variables, strconv.Itoa(n))
-		}
-	}
-	return r
-}
-
-// WithLostCaptures is for an expression that some of the requests have matched.
-func (r Request) WithLostCaptures() Request {
-	r = r.Set("1", "")
-	for n := 1; n <= 9; n++ {
-		r.Variables[strconv.Itoa(n)] = tmpl.Unknown(tmpl.ReplacedCapture)
-	}
-	return r
-}
-
-// Captured sets the variables of a pattern's captures.
-func (r Request) Captured(p *pattern.Pattern, value func(n int) string) Request {
-	if p.NumSubexp() == 0 {
-		return r
-	}
-	doubtful := p.DoubtfulCaptures()
-	r = r.WithoutCaptures().Set("1", "")
-	for n, name := range p.SubexpNames()[1:] {
-		text := value(n + 1)
-		if slices.Contains(doubtful, n+1) {
-			text = tmpl.Unknown(tmpl.RepeatedCapture)
-		}
-		r.Variables[strconv.Itoa(n+1)], r.Variables[strings.ToLower(name)] = text, text
-	}
-	return r
-}
-
 // After returns what follows a prefix in the present path. The request may need another pattern for that.
 func (r Request) After(prefix string) (Request, string) {
 	uri := r.URI
@@ -231,6 +198,14 @@ func (r Request) After(prefix string) (Request, string) {
 	return r, tmpl.Unknown("uri")
 }
 
+// Whole writes a template that begins with the zone and its rest as the client's path.
+func (r Request) Whole(template string) string {
+	if rest, ok := strings.CutPrefix(template, r.Zone+tmpl.Rest); ok {
+		return tmpl.Path + rest
+	}
+	return template
+}
+
 // StepsFor returns the steps that may concern a request.
 func StepsFor(s *site.Script, r Request) []*site.Step {
 	path, _ := r.KnownPath()
@@ -241,19 +216,12 @@ func StepsFor(s *site.Script, r Request) []*site.Step {
 }
 
 // CheckHandlerOfIf reports a second if that takes away the upstream that an earlier one has set.
+// Needed by: location / { if ($arg_a) { proxy_pass http://app; } if ($arg_b) { expires 1h; } }
 func (r Request) CheckHandlerOfIf(second *site.Step) Request {
 	if r.Scope.Handler == nil || second.Body.HandlerInForce() != nil || second.Body.MayReject() || second.RedirectsOrRewrites() {
 		return r
 	}
 	return r.With(site.Note(second.Directive, "requests that also meet the condition before get files, where nginx fails with 500: repeat its "+r.Scope.Handler.Name+" in this block"))
-}
-
-// Whole writes a template that begins with the zone and its rest as the client's path.
-func (r Request) Whole(template string) string {
-	if rest, ok := strings.CutPrefix(template, r.Zone+tmpl.Rest); ok {
-		return tmpl.Path + rest
-	}
-	return template
 }
 
 // LimitedBy applies a location's limit. nginx checks it whenever it has chosen a location by the path, so not for a
@@ -273,4 +241,14 @@ func (r Request) ChunkedLimit() site.BodyLimit {
 // HasPageForMissing reports whether an error_page would answer in place of a missing file. A script is taken to exist.
 func (r Request) HasPageForMissing() bool {
 	return r.Scope.Replaces(404) && !r.InErrorPage && r.Scope.HandlerInForce() == nil
+}
+
+// HasFallback reports whether a request for a missing file may get something else than a plain 404.
+func (r Request) HasFallback() bool {
+	return r.OnlyFiles || r.Scope.Own["try_files"] != nil || r.Scope.ErrorPage(404) != nil
+}
+
+// GoesOnAfterNewPath reports whether a request has got a fixed path below the root, and gets another page if nothing is there.
+func (r Request) GoesOnAfterNewPath() bool {
+	return tmpl.IsFixed(r.URI) && r.URI != "/" && (r.Scope.FallsBack() || r.OnlyFiles || r.Scope.Replaces(404))
 }

@@ -2,7 +2,9 @@ package request
 
 import (
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
@@ -30,6 +32,7 @@ func (r Request) Expand(text string) string {
 	})
 }
 
+// ValueOf returns the template for a variable.
 func (r Request) ValueOf(name string) string {
 	if value, ok := r.Variables[name]; ok {
 		return value
@@ -66,8 +69,6 @@ func (r Request) ValueOf(name string) string {
 			return "TLS" + tmpl.Unknown(name)
 		}
 		return ""
-	case "ssl_early_data": // the proxy accepts none
-		return ""
 	case "server_port":
 		return r.Listener.Port
 	case "server_name":
@@ -78,7 +79,7 @@ func (r Request) ValueOf(name string) string {
 		if located, file := inner.File(); located.Pattern == r.Pattern {
 			return file
 		}
-	case "1", "2", "3", "4", "5", "6", "7", "8", "9":
+	case "1", "2", "3", "4", "5", "6", "7", "8", "9", "ssl_early_data": // the proxy accepts no early data
 		return ""
 	}
 	if isParameter := strings.HasPrefix(name, "arg_"); isParameter && r.Query == "" {
@@ -97,6 +98,25 @@ func (r Request) ValueOf(name string) string {
 	return tmpl.Unknown(name)
 }
 
+func IsOfQuery(name string) bool {
+	return tmpl.UsualName(name) == "args" || strings.HasPrefix(name, "arg_")
+}
+
+// IsOfNginx finds the variables that nginx gives a value, and that set may change.
+var IsOfNginx = regexp.MustCompile(`^(arg|cookie|http|sent|upstream|geoip)_|^invalid_referer$|_browser$`)
+
+// isUnset reports whether a variable without a value is empty, because only a set in another branch defines it. That holds
+// for headers and URLs. A condition may be a guard, so there the variable stays unknown: a file that the converter does not see may define it.
+// Needed by: if ($arg_a) { set $a 1; } add_header A $a;
+func isUnset(r Request, name string) bool {
+	d := r.Server.FirstSets[name]
+	if !r.isAnswered || d == nil || r.Site.DefinedBy[name] != "" || IsOfNginx.MatchString(name) {
+		return false
+	}
+	r.Conv.Log.Remark(d, d.Arg(0)+" is empty for requests that meet no set: if a map or geo in another file defines it too, include that file")
+	return true
+}
+
 // Settled replaces the marks whose values are the same for all these requests.
 func (r Request) Settled(template string) string {
 	template = strings.ReplaceAll(template, tmpl.Scheme, r.Listener.Scheme())
@@ -104,6 +124,54 @@ func (r Request) Settled(template string) string {
 		template = strings.ReplaceAll(template, tmpl.Path, r.Zone)
 	}
 	return template
+}
+
+func (r Request) Set(name, value string) Request {
+	variables := map[string]string{}
+	maps.Copy(variables, r.Variables)
+	variables[name], r.Variables = value, variables
+	if r.Settings[name] != nil {
+		r.Settings = maps.Clone(r.Settings)
+		delete(r.Settings, name)
+	}
+	return r
+}
+
+// Captured sets the variables of a pattern's captures.
+func (r Request) Captured(p *pattern.Pattern, value func(n int) string) Request {
+	if p.NumSubexp() == 0 {
+		return r
+	}
+	doubtful := p.DoubtfulCaptures()
+	r = r.WithoutCaptures().Set("1", "")
+	for n, name := range p.SubexpNames()[1:] {
+		text := value(n + 1)
+		if slices.Contains(doubtful, n+1) {
+			text = tmpl.Unknown(tmpl.RepeatedCapture)
+		}
+		r.Variables[strconv.Itoa(n+1)], r.Variables[strings.ToLower(name)] = text, text
+	}
+	return r
+}
+
+// WithoutCaptures empties the numbered ones, as nginx does whenever an expression matches, or an if or a rewrite tries one.
+func (r Request) WithoutCaptures() Request {
+	if _, ok := r.Variables["1"]; ok {
+		r.Variables = maps.Clone(r.Variables)
+		for n := 1; n <= 9; n++ {
+			delete(r.Variables, strconv.Itoa(n))
+		}
+	}
+	return r
+}
+
+// WithLostCaptures is for an expression that some of the requests have matched.
+func (r Request) WithLostCaptures() Request {
+	r = r.Set("1", "")
+	for n := 1; n <= 9; n++ {
+		r.Variables[strconv.Itoa(n)] = tmpl.Unknown(tmpl.ReplacedCapture)
+	}
+	return r
 }
 
 // LookUp returns a map's value, if it is the same for all these requests.
@@ -152,7 +220,29 @@ func (r Request) KeyOf(m *site.Map) string {
 	})
 }
 
-// SettingsOf returns those of a template that is the variable of a map for a raw part of the request, or else nil.
+// Setting is the value of a variable for the requests in which a part passes a list.
+type Setting struct {
+	Part       string
+	List       draft.List
+	Value      string
+	Test       site.Test // that of the list
+	IsTemplate bool      // the value's variables are replaced already
+}
+
+// FlagSetting is the setting of an if, with those of the lines before it.
+type FlagSetting struct {
+	Setting
+	Earlier *FlagSetting
+}
+
+func (s *FlagSetting) LastFirst() (settings []Setting) {
+	for ; s != nil; s = s.Earlier {
+		settings = append(settings, s.Setting)
+	}
+	return settings
+}
+
+// SettingsOf returns the settings of a template that is the variable of a map for a raw part of the request, or else nil.
 func SettingsOf(r Request, template string) (settings []Setting) {
 	if settings = RefererSettings(r, template); settings != nil {
 		return settings
@@ -215,16 +305,13 @@ func (c *Conversion) JoinedLiterals(m *site.Map) []site.Entry {
 
 // OnlyInHeaders returns the variables of maps for the query that a location uses in its headers, and that nginx has not
 // read before: neither on the request's way, nor for the location's earlier texts.
+// Needed by: add_header A $m; location / { try_files $uri /index.html; } (after map $arg_a $m { 1 1; })
 func OnlyInHeaders(r Request, headers, earlier []string) []string {
 	read := r.Site.VariablesIn(strings.Join(earlier, " "))
 	return slices.DeleteFunc(r.Site.VariablesIn(strings.Join(headers, " ")), func(name string) bool {
 		_, hasValue := r.Variables[name]
 		return r.Site.Maps[name] == nil || hasValue || slices.Contains(read, name) || !slices.ContainsFunc(r.Site.VariablesIn("$"+name), IsOfQuery)
 	})
-}
-
-func IsOfQuery(name string) bool {
-	return tmpl.UsualName(name) == "args" || strings.HasPrefix(name, "arg_")
 }
 
 // WithoutUnread forgets the values that only the headers of the last location would have had.

@@ -8,7 +8,6 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// effect is what becomes of a directive.
 type effect int
 
 const (
@@ -19,10 +18,11 @@ const (
 	guard                  // reported; it may reject requests, so all are denied
 )
 
+// Row says what becomes of some directives.
 type Row struct {
 	effect  effect
 	names   string // a final "*" stands for any ending; the longest name counts
-	Differs string
+	Differs string // the message
 	unless  string // the first argument with which it is harmless
 }
 
@@ -120,20 +120,11 @@ var rowsByArgument = map[string]Row{
 	"ssl_conf_command VerifyMode": {effect: guard, Differs: "Rondel does not ask for client certificates"},
 }
 
-// RowOfLine returns the row of a directive with its arguments.
 func RowOfLine(d *Directive) Row {
 	if r, ok := rowsByArgument[d.Name+" "+d.Arg(0)]; ok {
 		return r
 	}
 	return RowOf(d.Name)
-}
-
-// lowerKeyword writes an argument such as "Off" in lower case. nginx ignores its case, unless it may also be a text.
-func lowerKeyword(d *Directive) {
-	isKeyword := slices.Contains([]string{"on", "off", "any", "always", "optional"}, strings.ToLower(d.Arg(0)))
-	if isKeyword && len(d.Args) == 1 && d.Name != "auth_basic" && d.Name != "auth_request" {
-		d.Args = []string{strings.ToLower(d.Arg(0))}
-	}
 }
 
 // soundsLikeGuard finds the directives of other modules that may reject requests.
@@ -158,7 +149,14 @@ func RowOf(name string) Row {
 	return Row{effect: lost, Differs: "the directive is unknown, so whatever it does is missing"}
 }
 
-// checkExpressions ends the conversion if a directive has a regular expression with which nginx would not start.
+// lowerKeyword writes an argument such as "Off" in lower case. nginx ignores its case, unless it may also be a text.
+func lowerKeyword(d *Directive) {
+	isKeyword := slices.Contains([]string{"on", "off", "any", "always", "optional"}, strings.ToLower(d.Arg(0)))
+	if isKeyword && len(d.Args) == 1 && d.Name != "auth_basic" && d.Name != "auth_request" {
+		d.Args = []string{strings.ToLower(d.Arg(0))}
+	}
+}
+
 func (rd *reader) checkExpressions(d *Directive) {
 	check := func(line *Directive, source string) {
 		if err := pattern.CheckPCRE(source); err != nil {
@@ -181,5 +179,4 @@ func (rd *reader) checkExpressions(d *Directive) {
 	}
 }
 
-// withoutTilde removes the "~" or "~*" before an expression.
 func withoutTilde(text string) string { return strings.TrimPrefix(text[1:], "*") }

@@ -1,14 +1,14 @@
 package site
 
 import (
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// A fallback is a try_files or an error_page. It may send a request elsewhere once that has passed the rules of its location.
-
-// Fallbacks returns those that a scope has or inherits, and those of its conditions.
+// Fallbacks returns the try_files and error_page lines that a scope has or inherits, and those of its conditions.
+// They may send a request elsewhere once that has passed the rules of its location.
 func (s *Scope) Fallbacks() []*Directive {
 	lines := slices.Concat(s.Own["try_files"], s.Own["error_page"], s.inheritedPage())
 	for _, st := range s.Script.General {
@@ -19,7 +19,24 @@ func (s *Scope) Fallbacks() []*Directive {
 	return lines
 }
 
-// lines returns a location's block, with the error page that it inherits.
+// FallsBack reports whether a scope's try_files ends in another path or a named location.
+func (s *Scope) FallsBack() bool {
+	tries := s.Own["try_files"]
+	return tries != nil && !strings.HasPrefix(lastArg(tries[0]), "=")
+}
+
+// FallbackPages returns the paths of the files that a server's try_files fall back to. With a zone, such a file keeps its own headers.
+func (s *Server) FallbackPages() (paths []string) {
+	for _, l := range slices.Concat(s.Locations, s.Regexes) {
+		for _, d := range l.Own["try_files"] {
+			if last := lastArg(d); path.Ext(last) == ".html" && IsPlain(last) {
+				paths = append(paths, last)
+			}
+		}
+	}
+	return paths
+}
+
 func (l *Scope) lines() []*Directive { return slices.Concat(l.Directive.Block, l.inheritedPage()) }
 
 // inheritedPage returns the error_page that a scope's missing files get from around it, if there is one.
@@ -51,7 +68,6 @@ func (s *Scope) LinesOfFileTest() []*Directive {
 	return Unique([]*Directive{tries[0], last})
 }
 
-// ErrorPage returns the error_page for a status, or nil.
 func (s *Scope) ErrorPage(status int) *Directive {
 	for _, d := range s.All("error_page") {
 		if slices.Contains(d.Args, strconv.Itoa(status)) {
@@ -66,11 +82,10 @@ func PageOf(d *Directive) (target, status string) {
 	if d == nil {
 		return "", ""
 	}
-	n := len(d.Args)
-	if n > 2 && strings.HasPrefix(d.Args[n-2], "=") {
+	if n := len(d.Args); n > 2 && strings.HasPrefix(d.Args[n-2], "=") {
 		status = d.Args[n-2]
 	}
-	return d.Arg(max(n-1, 0)), status
+	return lastArg(d), status
 }
 
 // TakesStatusOfPage reports whether the "=" of an error_page lets the page answer like any other request.
@@ -80,12 +95,6 @@ func TakesStatusOfPage(status string) bool { return status == "=" || status == "
 func (s *Scope) Replaces(status int) bool {
 	target, newStatus := PageOf(s.ErrorPage(status))
 	return IsURL(target) || TakesStatusOfPage(newStatus)
-}
-
-// RefusesBy reports whether a step of the scope is a return that clients get an error from.
-func (s *Scope) RefusesBy(d *Directive) bool {
-	status, _ := strconv.Atoi(d.Arg(0)) // otherwise it is a URL
-	return d.Name == "return" && status >= 400 && !s.Replaces(status)
 }
 
 // OwnFile has the ways to name the request's file in a condition.

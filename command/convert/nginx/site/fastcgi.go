@@ -19,11 +19,37 @@ func (s *Scope) Param(name string) *Directive {
 	return nil
 }
 
-// An application may be published at "/app/", from another directory than the root. Its scripts build their URLs from
-// SCRIPT_NAME, which must begin with "/app/". The proxy does that for a route that has this path and finds its scripts by {rest},
-// but not for one that finds them by a capture. So such an application gets a zone, in which no capture is needed.
+func PassesToFastCGI(l *Scope) bool { return l.Handler != nil && l.Handler.Name == "fastcgi_pass" }
 
-// MountZones returns the zones for the application that a location publishes, if it would otherwise have none.
+// EndsInScriptName reports whether a name ends in $fastcgi_script_name, or in a variable that the location has set to that.
+func (s *Scope) EndsInScriptName(name string) bool {
+	last := tmpl.LastVariable(name)
+	for _, d := range slices.Backward(s.Location().Own["set"]) {
+		if tmpl.NameOf(d.Arg(0)) == last {
+			last = tmpl.LastVariable(d.Arg(1))
+		}
+	}
+	return last == "fastcgi_script_name"
+}
+
+// RunsIndexes reports whether a scope passes whole directories to a FastCGI server. Its route runs their indexes.
+func (s *Scope) RunsIndexes() bool {
+	return s.HandlerInForce() != nil && (s.Location().Regex == nil || s.Location().takesDirectories)
+}
+
+// OrdinaryDirectory matches the path of a directory that has no dot in it.
+var OrdinaryDirectory = pattern.Must(`^[^.]*/$`)
+
+var unescapedDot = regexp.MustCompile(`(\w)\.php`)
+
+// matchesDirectories reports whether a pattern is meant for directories too. Drupal's "^/update.php" is not.
+func matchesDirectories(patterns *pattern.Comparer, p *pattern.Pattern) bool {
+	return patterns.Overlap(patterns.Compiled(unescapedDot.ReplaceAllString(p.Source, `$1\.php`)), OrdinaryDirectory)
+}
+
+// MountZones returns the zones for an application that a location publishes at "/app/", from another directory than the root.
+// Its scripts build their URLs from SCRIPT_NAME, which must begin with "/app/". The proxy does that for a route that has this
+// path and finds its scripts by {rest}, but not for one that finds them by a capture. In a zone, no capture is needed.
 func (l *Scope) MountZones() []pattern.Head {
 	stem := l.AliasStem()
 	if l.LacksSlashOfAlias() {
@@ -37,32 +63,6 @@ func (l *Scope) MountZones() []pattern.Head {
 	}
 	return nil
 }
-
-// LacksSlashOfAlias reports whether a location is like "location /app { alias /srv/app/; }", and has one for scripts within it.
-func (l *Scope) LacksSlashOfAlias() bool {
-	return l.hasSlashOnlyInAlias() && slices.ContainsFunc(l.Regexes, PassesToFastCGI)
-}
-
-// hasSlashOnlyInAlias reports whether a location is like "location /app { alias /srv/app/; }".
-func (l *Scope) hasSlashOnlyInAlias() bool {
-	if l == nil || l.Alias() != l || l.Regex != nil || l.Exact || !IsPlain(l.Path) {
-		return false
-	}
-	return !strings.HasSuffix(l.Path, "/") && strings.HasSuffix(l.Last("root").Arg(0), "/")
-}
-
-// noteSlashOfAlias names the hole that the result shares with nginx in such a location, unless answer.RefuseWithoutSlash closes it.
-// It also points out an alias that lacks the final slash of its location.
-func (rd *reader) noteSlashOfAlias(l *Scope) {
-	if l.hasSlashOnlyInAlias() && !l.LacksSlashOfAlias() {
-		rd.log.Remark(l.Directive, "as in nginx, "+l.Path+"x gets the file of "+l.Path+"/x without the rules for that path: write the location as "+l.Path+"/")
-	}
-	if dir := l.DirWithoutSlashInAlias(); dir != "" && !strings.Contains(l.Last("root").Arg(0), "$") && l.Regex == nil && !l.Exact {
-		rd.log.Remark(l.Last("root"), "as in nginx, "+dir+"x gets the file "+l.Last("root").Arg(0)+"x: if you mean a directory, end the alias with a slash, and convert again")
-	}
-}
-
-func PassesToFastCGI(l *Scope) bool { return l.Handler != nil && l.Handler.Name == "fastcgi_pass" }
 
 // DirOfCapturedScripts returns "/app/" for a location such as `^/app/(.+\.php)$` that uses $1 only to name its script, or else "".
 func (l *Scope) DirOfCapturedScripts() string {
@@ -92,37 +92,4 @@ func (l *Scope) DirOfCapturedScripts() string {
 		return ""
 	}
 	return dir
-}
-
-// OnlyTestsFiles reports whether each step is a return, or an if that tests a file and has only such steps. Those change no path or capture.
-func (s *Script) OnlyTestsFiles() bool {
-	return !slices.ContainsFunc(s.Steps, func(st *Step) bool {
-		if st.Directive.Name != "if" {
-			return st.Directive.Name != "return"
-		}
-		return !strings.HasPrefix(strings.TrimPrefix(st.Directive.Arg(0), "!"), "-") || !st.Body.Script.OnlyTestsFiles()
-	})
-}
-
-// EndsInScriptName reports whether a name ends in $fastcgi_script_name, or in a variable that the location has set to that.
-func (s *Scope) EndsInScriptName(name string) bool {
-	last := tmpl.LastVariable(name)
-	for _, d := range slices.Backward(s.Location().Own["set"]) {
-		if tmpl.NameOf(d.Arg(0)) == last {
-			last = tmpl.LastVariable(d.Arg(1))
-		}
-	}
-	return last == "fastcgi_script_name"
-}
-
-var unescapedDot = regexp.MustCompile(`(\w)\.php`)
-
-// matchesDirectories reports whether a pattern is meant for directories too. Drupal's "^/update.php" is not.
-func matchesDirectories(patterns *pattern.Comparer, p *pattern.Pattern) bool {
-	return patterns.Overlap(patterns.Compiled(unescapedDot.ReplaceAllString(p.Source, `$1\.php`)), OrdinaryDirectory)
-}
-
-// RunsIndexes reports whether a scope passes whole directories to a FastCGI server. Its route runs their indexes.
-func (s *Scope) RunsIndexes() bool {
-	return s.HandlerInForce() != nil && (s.Location().Regex == nil || s.Location().takesDirectories)
 }

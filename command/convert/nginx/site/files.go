@@ -21,6 +21,7 @@ func (s *Scope) Alias() *Scope {
 
 // AliasStem returns "/a" for a location with an alias that "/a/x" and "/ax" are both appended to, or else "". It needs zones
 // in a server with scripts: their route has the alias itself as its root, so "/ax" would be "x" in there, without the rules of "/a/x".
+// Needed by: location /a { alias /b; location ~ \.php$ { fastcgi_pass unix:/s; } }
 func (l *Scope) AliasStem() string {
 	stem := l.Path
 	if l.Regex != nil && l.Regex.Anchored && len(l.Regex.Heads) == 1 && l.Regex.Heads[0].Open {
@@ -39,43 +40,44 @@ func (l *Scope) DirWithoutSlashInAlias() string {
 	if l.Regex != nil && l.Regex.Matches(l.Regex.Lead) {
 		dir = l.Regex.Lead
 	}
-	if l.Alias() != l || l.Handler != nil || !strings.HasSuffix(dir, "/") || strings.HasSuffix(tmpl.Numbered.ReplaceAllString(l.Last("root").Arg(0), ""), "/") {
+	alias := tmpl.Numbered.ReplaceAllString(l.Last("root").Arg(0), "")
+	if l.Alias() != l || l.Handler != nil || !strings.HasSuffix(dir, "/") || strings.HasSuffix(alias, "/") {
 		return ""
 	}
 	return dir
 }
 
-// nginx answers an index like a request for its own path. A directory needs a zone if that request has a way of its own.
-
-// DirsOfNamedIndexes returns the directories whose index a location names by its whole path.
-func (s *Server) DirsOfNamedIndexes() (dirs []string) {
-	for _, l := range slices.Concat(s.Locations, s.Regexes) {
-		for _, file := range l.WholePaths() {
-			dir, name := path.Split(file)
-			around, _ := s.Descend(dir, true)
-			if names, _ := around.Indexes(); dir != "/" && around.Handler == nil && slices.Contains(names, name) {
-				dirs = append(dirs, dir)
-			}
-		}
+// hasSlashOnlyInAlias reports whether a location is like "location /app { alias /srv/app/; }".
+func (l *Scope) hasSlashOnlyInAlias() bool {
+	if l == nil || l.Alias() != l || l.Regex != nil || l.Exact || !IsPlain(l.Path) {
+		return false
 	}
-	return dirs
+	return !strings.HasSuffix(l.Path, "/") && strings.HasSuffix(l.Last("root").Arg(0), "/")
 }
 
-// WholePaths returns all paths of a location, or nil if they are no short list.
-func (l *Scope) WholePaths() (paths []string) {
-	if l.Exact {
-		return []string{l.Path}
+// LacksSlashOfAlias reports whether a location is like "location /app { alias /srv/app/; }", and has one for scripts within it.
+func (l *Scope) LacksSlashOfAlias() bool {
+	return l.hasSlashOnlyInAlias() && slices.ContainsFunc(l.Regexes, PassesToFastCGI)
+}
+
+// noteSlashOfAlias names the hole that the result shares with nginx in such a location, unless answer.RefuseWithoutSlash closes it.
+// It also points out an alias that lacks the final slash of its location.
+func (rd *reader) noteSlashOfAlias(l *Scope) {
+	if l.hasSlashOnlyInAlias() && !l.LacksSlashOfAlias() {
+		rd.log.Remark(l.Directive, "as in nginx, "+l.Path+"x gets the file of "+l.Path+"/x without the rules for that path: write the location as "+l.Path+"/")
 	}
-	if l.Regex == nil || !IsSpread(l.Regex) {
-		return nil
+	if dir := l.DirWithoutSlashInAlias(); dir != "" && !strings.Contains(l.Last("root").Arg(0), "$") && l.Regex == nil && !l.Exact {
+		rd.log.Remark(l.Last("root"), "as in nginx, "+dir+"x gets the file "+l.Last("root").Arg(0)+"x: if you mean a directory, end the alias with a slash, and convert again")
 	}
-	for _, h := range l.Regex.Heads {
-		if h.Open {
-			return nil
-		}
-		paths = append(paths, h.Text)
+}
+
+// Indexes returns the names of index that are in force, and the directive for messages about them.
+func (s *Scope) Indexes() (names []string, d *Directive) {
+	lines := s.All("index")
+	if lines == nil {
+		return []string{"index.html"}, s.Directive
 	}
-	return paths
+	return argsOf(lines), lines[0]
 }
 
 // IndexIn returns the first of a scope's names of index that a directory on this machine has, or "".
@@ -92,6 +94,22 @@ func (s *Scope) IndexIn(dir string) string {
 func IsRegular(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && info.Mode().IsRegular()
+}
+
+// DirsOfNamedIndexes returns the directories whose index a location names by its whole path. They need zones,
+// because nginx answers an index like a request for its own path.
+// Needed by: location = /a/index.html { return 302 /b; }
+func (s *Server) DirsOfNamedIndexes() (dirs []string) {
+	for _, l := range slices.Concat(s.Locations, s.Regexes) {
+		for _, file := range l.WholePaths() {
+			dir, name := path.Split(file)
+			around, _ := s.Descend(dir, true)
+			if names, _ := around.Indexes(); dir != "/" && around.Handler == nil && slices.Contains(names, name) {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	return dirs
 }
 
 // readTypes keeps a location's own table of types if that gives all its files the same one, and reports it otherwise.
@@ -153,23 +171,3 @@ func (l *Scope) DownloadPrefix() string {
 	}
 	return ""
 }
-
-// Indexes returns the names of index that are in force, and the directive for messages about them.
-func (s *Scope) Indexes() (names []string, d *Directive) {
-	lines := s.All("index")
-	if lines == nil {
-		return []string{"index.html"}, s.Directive
-	}
-	for _, line := range lines {
-		names = append(names, line.Args...)
-	}
-	return names, lines[0]
-}
-
-// MayLendHeaders reports whether a location's route may give its headers to a file that another route sends. It does if it is
-// exact or has a pattern, and one with rules may get the pattern "^/".
-func (l *Scope) MayLendHeaders() bool {
-	return l.Exact || l.Regex != nil || l.Path != "" && !l.IsZone() || l.hasRules()
-}
-
-var OrdinaryDirectory = pattern.Must(`^[^.]*/$`)

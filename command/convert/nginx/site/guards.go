@@ -1,36 +1,95 @@
 package site
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
-
-	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 )
 
-// A line without a rule of its own is still a guard if it sends requests to one. The converter may not leave it out.
-
-// MustNotBeLeftOut reports whether a location may keep requests out: by itself, by what it inherits, or by where it sends them.
-func (all *Site) MustNotBeLeftOut(l *Scope) bool {
-	return l.MayReject() || l.Parent.hasRules() || all.TurnsClientsAway(l) || l.LeadsToRules(l.lines()) || slices.ContainsFunc(l.Regexes, all.MustNotBeLeftOut)
-}
-
-// TurnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.
-func (all *Site) TurnsClientsAway(l *Scope) bool {
-	return slices.ContainsFunc(l.Script.Steps, func(st *Step) bool {
-		return st.Body != nil && st.RedirectsOrRewrites() && all.IsAboutClients(st.Directive)
+// MayReject reports whether a block, or one within it, has a directive that may reject requests.
+func MayReject(block []*Directive) bool {
+	return slices.ContainsFunc(block, func(d *Directive) bool {
+		switch d.Name {
+		case "return":
+			return strings.HasPrefix(d.Arg(0), "4") || strings.HasPrefix(d.Arg(0), "5")
+		case "try_files":
+			return strings.HasPrefix(lastArg(d), "=4") && lastArg(d) != "=404"
+		case "auth_basic", "auth_request":
+			return d.Arg(0) != "off"
+		case "deny", "auth_basic_user_file", "internal":
+			return true
+		}
+		return RowOfLine(d).effect == guard || MayReject(d.Block)
 	})
 }
 
-// RedirectsOrRewrites reports whether the block of an if gives requests another answer or path, other than an error.
-func (st *Step) RedirectsOrRewrites() bool {
-	return slices.ContainsFunc(st.Directive.Block, func(d *Directive) bool {
-		return d.Name == "rewrite" || d.Name == "return" && !MayReject([]*Directive{d})
+func (s *Scope) MayReject() bool { return MayReject(s.Directive.Block) }
+
+// IsGuarded reports whether a server has, or inherits, anything that may reject requests.
+func (s *Server) IsGuarded() bool { return s.MayReject() || s.Parent.hasRules() }
+
+// hasRules reports whether a block, or one around it, has address rules or a login that locations inherit.
+func (s *Scope) hasRules() bool {
+	return s != nil && (s.Parent.hasRules() || slices.ContainsFunc(s.Directive.Block, func(d *Directive) bool { return d.Block == nil && MayReject([]*Directive{d}) }))
+}
+
+// Refuses reports whether a block has a return that blames the client.
+func Refuses(block []*Directive) bool {
+	return slices.ContainsFunc(block, func(d *Directive) bool { return d.Name == "return" && strings.HasPrefix(d.Arg(0), "4") })
+}
+
+// RefusesAll reports whether a location does nothing but reject every request.
+func (s *Scope) RefusesAll() bool {
+	block := slices.DeleteFunc(slices.Clone(s.Directive.Block), func(d *Directive) bool { return RowOf(d.Name).effect == harmless || d.Name == "internal" })
+	isOther := func(d *Directive) bool { return !Refuses([]*Directive{d}) && (d.Name != "deny" || d.Arg(0) != "all") }
+	return len(block) > 0 && !slices.ContainsFunc(block, isOther) && s.Last("satisfy").Arg(0) != "any"
+}
+
+// RefusesBy reports whether a step of the scope is a return that clients get an error from.
+func (s *Scope) RefusesBy(d *Directive) bool {
+	status, _ := strconv.Atoi(d.Arg(0)) // otherwise it is a URL
+	return d.Name == "return" && status >= 400 && !s.Replaces(status)
+}
+
+// LostGuard returns a guard in force that cannot be kept, or nil.
+func (s *Scope) LostGuard(scheme string) *Directive {
+	for outer := s; outer != nil; outer = outer.Parent {
+		for _, d := range outer.Guards {
+			if s.IsOn(d.Name) && (scheme == "https" || !strings.HasPrefix(d.Name, "ssl_")) {
+				return d
+			}
+		}
+	}
+	return nil
+}
+
+// GuardTexts returns the arguments of the login and the keys of the rate limits in force.
+func (si *Site) GuardTexts(s *Scope) []string {
+	texts := []string{s.Last("auth_basic").Arg(0), s.Last("auth_basic_user_file").Arg(0)}
+	for _, d := range s.All("limit_req") {
+		zone, _ := d.Option("zone")
+		texts = append(texts, si.Rates[zone].Arg(0))
+	}
+	return texts
+}
+
+// MustNotBeLeftOut reports whether a location may keep requests out: by itself, by what it inherits, or by where it sends them.
+func (si *Site) MustNotBeLeftOut(l *Scope) bool {
+	return l.MayReject() || l.Parent.hasRules() || si.TurnsClientsAway(l) || l.LeadsToRules(l.lines()) || slices.ContainsFunc(l.Regexes, si.MustNotBeLeftOut)
+}
+
+// TurnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.
+// Needed by: location ~ (?<!a)b { if ($cookie_a) { return 302 /login; } }
+func (si *Site) TurnsClientsAway(l *Scope) bool {
+	return slices.ContainsFunc(l.Script.Steps, func(st *Step) bool {
+		return st.Body != nil && st.RedirectsOrRewrites() && si.IsAboutClients(st.Directive)
 	})
 }
 
 // LeadsToRules reports whether one of a scope's lines may reject a request, or send it to a location that may, other than the known ones.
+// Such a line is a guard even without a rule of its own, so the converter may not leave it out.
+// Needed by: location ~ (?<!a)b { try_files $uri @a; } location @a { deny all; }
 func (s *Scope) LeadsToRules(lines []*Directive, known ...*Scope) bool {
 	known = append(known, s.Location(), s.Server.Scope)
 	for len(lines) > 0 {
@@ -53,7 +112,7 @@ func (s *Scope) LeadsToRules(lines []*Directive, known ...*Scope) bool {
 	return false
 }
 
-// onlyReportsFailure reports whether a location begins with a return for something that is missing or has failed.
+// Needed by: location ~ (?<!a)\.css$ { error_page 404 = @a; } location @a { return 404; }
 func (l *Scope) onlyReportsFailure() bool {
 	if len(l.Script.Steps) == 0 {
 		return false
@@ -63,6 +122,7 @@ func (l *Scope) onlyReportsFailure() bool {
 }
 
 // IsFileCheck reports whether a directive is a test of a file that keeps nobody in particular out, as for a missing script or for maintenance.
+// Needed by: location ~ (?<!a)\.css$ { try_files $uri @a; } location @a { if (-f /down) { return 503; } }
 func IsFileCheck(d *Directive) bool {
 	if d.Name != "if" || len(d.Args) != 2 || len(d.Block) != 1 || d.Block[0].Name != "return" {
 		return false
@@ -71,54 +131,19 @@ func IsFileCheck(d *Directive) bool {
 	return strings.HasPrefix(status, "5") || status == "404" && slices.Contains(OwnFile, d.Arg(1))
 }
 
-// LocationsAfter returns those that a directive is likely to send requests to.
-func (s *Server) LocationsAfter(d *Directive) (list []*Scope) {
-	if d == nil {
-		return nil
-	}
-	target, newStatus := PageOf(d) // it is the last argument of try_files too
-	switch {
-	case d.Name == "rewrite" && (&Step{Directive: d}).RedirectStatus() == 0 && d.Arg(2) != "break":
-		target = d.Arg(1)
-	case d.Name != "try_files" && (d.Name != "error_page" || !TakesStatusOfPage(newStatus)):
-		return nil
-	}
-	for _, form := range s.withLiterals(target) {
-		list = append(list, s.locationsOfTarget(form)...)
-	}
-	return list
-}
-
-// locationsOfTarget returns those that a name or a path with variables is likely to get.
-func (s *Server) locationsOfTarget(target string) (list []*Scope) {
-	if l := s.ByName[target]; l != nil {
-		return []*Scope{l}
-	}
-	if tmpl.Variable.FindString(target) == strings.TrimPrefix(target, "@") && target != "$uri" { // it may be any of the names
-		return slices.SortedFunc(maps.Values(s.ByName), func(a, b *Scope) int { return a.Directive.Index - b.Directive.Index })
-	}
-	if !strings.HasPrefix(target, "/") {
-		return nil
-	}
-	path, _, _ := strings.Cut(tmpl.Variable.ReplaceAllString(strings.NewReplacer("$is_args", "?", "$uri", "/").Replace(target), ""), "?")
-	found, regexes := s.Descend(path, true)
-	for _, l := range regexes {
-		if !l.Regex.Matches(path) {
-			continue
-		}
-		if list = append(list, l); !slices.Contains(s.Loosened, l) { // a wider pattern may match where nginx goes on
-			return list
-		}
-	}
-	return append(list, found)
-}
-
 // AddressRules are allow and deny without their order, in which the first that matches decides.
 type AddressRules struct {
 	Allow, Deny  []netip.Prefix // deny lacks what an earlier line allows
 	Open, Closed bool           // by "allow all" or "deny all"
 }
 
+var (
+	AllIPv4    = netip.MustParsePrefix("0.0.0.0/0")
+	allIPv6    = netip.MustParsePrefix("::/0")
+	MappedIPv4 = netip.MustParsePrefix("::ffff:0:0/96")
+)
+
+// ParseNetwork reads a network or a single address.
 func ParseNetwork(text string) (netip.Prefix, bool) {
 	if addr, err := netip.ParseAddr(text); err == nil {
 		return netip.PrefixFrom(addr, addr.BitLen()), addr.Zone() == ""
@@ -175,44 +200,4 @@ func Texts(networks []netip.Prefix) (list []string) {
 		}
 	}
 	return list
-}
-
-// MayReject reports whether a block, or one within it, has a directive that may reject requests.
-func (s *Scope) MayReject() bool { return MayReject(s.Directive.Block) }
-
-// IsGuarded reports whether a server has, or inherits, anything that may reject requests.
-func (s *Server) IsGuarded() bool { return s.MayReject() || s.Parent.hasRules() }
-
-// hasRules reports whether a block, or one around it, has address rules or a login that locations inherit.
-func (s *Scope) hasRules() bool {
-	return s != nil && (s.Parent.hasRules() || slices.ContainsFunc(s.Directive.Block, func(d *Directive) bool { return d.Block == nil && MayReject([]*Directive{d}) }))
-}
-
-func MayReject(block []*Directive) bool {
-	return slices.ContainsFunc(block, func(d *Directive) bool {
-		switch d.Name {
-		case "return":
-			return strings.HasPrefix(d.Arg(0), "4") || strings.HasPrefix(d.Arg(0), "5")
-		case "try_files":
-			last := d.Arg(max(len(d.Args)-1, 0))
-			return strings.HasPrefix(last, "=4") && last != "=404"
-		case "auth_basic", "auth_request":
-			return d.Arg(0) != "off"
-		case "deny", "auth_basic_user_file", "internal":
-			return true
-		}
-		return RowOfLine(d).effect == guard || MayReject(d.Block)
-	})
-}
-
-// Refuses reports whether a block has a return that blames the client.
-func Refuses(block []*Directive) bool {
-	return slices.ContainsFunc(block, func(d *Directive) bool { return d.Name == "return" && strings.HasPrefix(d.Arg(0), "4") })
-}
-
-// RefusesAll reports whether a location does nothing but reject every request.
-func (s *Scope) RefusesAll() bool {
-	block := slices.DeleteFunc(slices.Clone(s.Directive.Block), func(d *Directive) bool { return RowOf(d.Name).effect == harmless || d.Name == "internal" })
-	isOther := func(d *Directive) bool { return !Refuses([]*Directive{d}) && (d.Name != "deny" || d.Arg(0) != "all") }
-	return len(block) > 0 && !slices.ContainsFunc(block, isOther) && s.Last("satisfy").Arg(0) != "any"
 }

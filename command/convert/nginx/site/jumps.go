@@ -2,6 +2,7 @@ package site
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,12 +18,6 @@ type Jump struct {
 }
 
 var anyPath = pattern.Must("^/")
-
-// VariesWithPath reports whether the new path of one of a server's jumps may hold a part of the old one.
-func (all *Site) VariesWithPath(s *Server, j Jump) bool {
-	path, _, _ := strings.Cut(strings.ReplaceAll(j.target, "$is_args", "?"), "?")
-	return slices.ContainsFunc(all.VariablesIn(path), s.mayHavePath)
-}
 
 // JumpOf returns the jump of a step. It reports false for any other step.
 func (s *Scope) JumpOf(st *Step) (Jump, bool) {
@@ -45,7 +40,6 @@ func (s *Scope) rewriteSteps() (steps []*Step) {
 	return steps
 }
 
-// Rewrites returns the jumps among a scope's steps.
 func (s *Scope) Rewrites() (jumps []Jump) {
 	for _, st := range s.rewriteSteps() {
 		if j, ok := s.JumpOf(st); ok {
@@ -53,6 +47,48 @@ func (s *Scope) Rewrites() (jumps []Jump) {
 		}
 	}
 	return jumps
+}
+
+// LocationsAfter returns the locations that a directive is likely to send requests to.
+func (s *Server) LocationsAfter(d *Directive) (list []*Scope) {
+	if d == nil {
+		return nil
+	}
+	target, newStatus := PageOf(d) // it is the last argument of try_files too
+	switch {
+	case d.Name == "rewrite" && (&Step{Directive: d}).RedirectStatus() == 0 && d.Arg(2) != "break":
+		target = d.Arg(1)
+	case d.Name != "try_files" && (d.Name != "error_page" || !TakesStatusOfPage(newStatus)):
+		return nil
+	}
+	for _, form := range s.withLiterals(target) {
+		list = append(list, s.locationsOfTarget(form)...)
+	}
+	return list
+}
+
+// locationsOfTarget returns those that a name or a path with variables is likely to get.
+func (s *Server) locationsOfTarget(target string) (list []*Scope) {
+	if l := s.ByName[target]; l != nil {
+		return []*Scope{l}
+	}
+	if tmpl.Variable.FindString(target) == strings.TrimPrefix(target, "@") && target != "$uri" { // it may be any of the names
+		return slices.SortedFunc(maps.Values(s.ByName), func(a, b *Scope) int { return a.Directive.Index - b.Directive.Index })
+	}
+	if !strings.HasPrefix(target, "/") {
+		return nil
+	}
+	path, _, _ := strings.Cut(tmpl.Variable.ReplaceAllString(strings.NewReplacer("$is_args", "?", "$uri", "/").Replace(target), ""), "?")
+	found, regexes := s.Descend(path, true)
+	for _, l := range regexes {
+		if !l.Regex.Matches(path) {
+			continue
+		}
+		if list = append(list, l); !slices.Contains(s.Loosened, l) { // a wider pattern may match where nginx goes on
+			return list
+		}
+	}
+	return append(list, found)
 }
 
 // Jumps returns a location's rewrites and fallbacks, and those of the named locations that it falls back to.
@@ -93,16 +129,14 @@ func (l *Scope) fallbackJumps(d *Directive, target string) []Jump {
 	return jumps
 }
 
-// The target of a jump that no route applies may have variables. This file says what they may stand for.
-
-// maxTargets limits the result of withLiterals.
 const maxTargets = 64
 
 // findLiterals notes the first values without variables that a set or a map gives its variable.
 func (rd *reader) findLiterals(d *Directive) {
 	add := func(written, value string) {
-		if name := tmpl.NameOf(written); !strings.Contains(value, "$") && len(rd.site.literals[name]) < maxTargets && !slices.Contains(rd.site.literals[name], value) {
-			rd.site.literals[name] = append(rd.site.literals[name], value)
+		name := tmpl.NameOf(written)
+		if known := rd.site.literals[name]; !strings.Contains(value, "$") && len(known) < maxTargets && !slices.Contains(known, value) {
+			rd.site.literals[name] = append(known, value)
 		}
 	}
 	switch d.Name {
@@ -110,12 +144,13 @@ func (rd *reader) findLiterals(d *Directive) {
 		add(d.Arg(0), d.Arg(1))
 	case "map", "geo":
 		for _, line := range d.Block {
-			add(d.Arg(max(len(d.Args)-1, 0)), line.Arg(0))
+			add(lastArg(d), line.Arg(0))
 		}
 	}
 }
 
 // withLiterals returns the target of a jump, and the forms that it has with the values which the file gives its variables.
+// Needed by: set $a /admin/; location ~ (?<!a)b { rewrite ^ $a last; } location /admin/ { deny all; }
 func (s *Server) withLiterals(target string) []string {
 	targets := []string{target}
 	for _, written := range Unique(tmpl.Variable.FindAllString(target, -1)) {
@@ -134,12 +169,16 @@ func (s *Server) withLiterals(target string) []string {
 	return targets
 }
 
-// mayHavePath reports whether a variable of a server may hold a part of the request's path.
+// VariesWithPath reports whether the new path of one of a server's jumps may hold a part of the old one.
+func (si *Site) VariesWithPath(s *Server, j Jump) bool {
+	path, _, _ := strings.Cut(strings.ReplaceAll(j.target, "$is_args", "?"), "?")
+	return slices.ContainsFunc(si.VariablesIn(path), s.mayHavePath)
+}
+
 func (s *Server) mayHavePath(name string) bool {
 	return tmpl.IsCapture(name) || NamesPath.MatchString("$"+name) || slices.Contains(s.pathVariables, name)
 }
 
-// notePathCaptures notes the named captures of an expression for paths.
 func (s *Server) notePathCaptures(source string) {
 	for _, group := range namedGroup.FindAllStringSubmatch(source, -1) {
 		s.pathVariables = append(s.pathVariables, tmpl.NameOf(group[1]))
@@ -147,6 +186,7 @@ func (s *Server) notePathCaptures(source string) {
 }
 
 // notePathCopy notes the variable of a set if that may copy a part of the path. Within an if, numbered captures are parts of what that tests.
+// Needed by: set $a $uri; rewrite (?<!x)b /c$a last; location /c/b/admin/ { deny all; }
 func (s *Scope) notePathCopy(set *Directive) {
 	for _, name := range tmpl.NamesIn(set.Arg(1)) {
 		if tmpl.IsCapture(name) && s.Directive.Name == "if" {

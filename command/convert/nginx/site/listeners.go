@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rondel-project/rondel/api/pemfile"
 )
 
 // Listener is an address with its servers. Rondel has one for each scheme.
 type Listener struct {
-	d             *Directive
+	first         *Directive // its first listen
 	host, Port    string
 	TLS           bool
 	proxyProtocol bool
@@ -94,7 +97,7 @@ func (rd *reader) allListeners() (all []*Listener) {
 			}
 			l := byAddress[host+" "+port]
 			if l == nil {
-				l = &Listener{d: d, host: host, Port: port}
+				l = &Listener{first: d, host: host, Port: port}
 				byAddress[host+" "+port], all = l, append(all, l)
 			}
 			l.TLS, l.proxyProtocol = l.TLS || has("ssl") || s.IsOn("ssl"), l.proxyProtocol || has("proxy_protocol")
@@ -134,7 +137,7 @@ func (rd *reader) chooseListeners() (chosen []*Listener) {
 		for _, s := range l.Servers {
 			rd.readNames(s, l)
 		}
-		if p.At = Place(l.d); l.TLS {
+		if p.At = Place(l.first); l.TLS {
 			versions := l.Fallback.Last("ssl_protocols") // the version is chosen before the client has named a server
 			p.HTTPS, p.OnlyTLS13 = l.address(), versions != nil && len(versions.Args) == 1 && strings.EqualFold(versions.Arg(0), "TLSv1.3")
 			rd.addCertificates(l)
@@ -146,26 +149,22 @@ func (rd *reader) chooseListeners() (chosen []*Listener) {
 	return chosen
 }
 
-// nginx has separate listeners for IPv4 and IPv6, each with its own servers. Rondel's listener on all addresses has
-// the same servers for both, or it refuses IPv6.
-
-// family is what a listener has for IPv4 or for IPv6.
+// family is what a listener has for IPv4 or for IPv6. nginx has a separate listener for each, with its own servers.
+// Rondel's listener on all addresses has the same servers for both, or it refuses IPv6.
 type family struct {
 	lines    map[*Server]*Directive
 	fallback *Server
 }
 
 func (f *family) add(s *Server, d *Directive) {
-	if f.lines == nil || slices.Contains(d.Args, "default_server") || slices.Contains(d.Args, "default") {
-		f.fallback = s
-	}
 	if f.lines == nil {
-		f.lines = map[*Server]*Directive{}
+		f.lines, f.fallback = map[*Server]*Directive{}, s
+	} else if slices.Contains(d.Args, "default_server") || slices.Contains(d.Args, "default") {
+		f.fallback = s
 	}
 	f.lines[s] = d
 }
 
-// addToFamily adds a server's listen to the family of its address.
 func (l *Listener) addToFamily(s *Server, d *Directive) {
 	if !strings.HasPrefix(d.Arg(0), "[") {
 		l.ipv4.add(s, d)
@@ -175,7 +174,6 @@ func (l *Listener) addToFamily(s *Server, d *Directive) {
 	l.IsDualStack = l.IsDualStack || slices.Contains(d.Args, "ipv6only=off")
 }
 
-// settleFamilies is called once all servers have been added.
 func (l *Listener) settleFamilies() {
 	if l.IsDualStack && l.ipv4.lines == nil { // one line opens the socket for all servers
 		l.ipv4 = l.ipv6
@@ -184,6 +182,7 @@ func (l *Listener) settleFamilies() {
 }
 
 // checkFamilies has a listener refuse IPv6 if nginx's does. Otherwise it reports the servers that nginx has for only one family.
+// Needed by: listen [::]:80;
 func (rd *reader) checkFamilies(l *Listener) {
 	if l.host != "" || rd.site.IsBare { // bare locations do not say where their server listens
 		return
@@ -207,7 +206,7 @@ func (rd *reader) checkFamilies(l *Listener) {
 	}
 }
 
-// exceptDenied says in a message what FitFamilies adds to the rules, if the server may have any.
+// exceptDenied says in a message what Request.FitFamilies adds to the rules, if the server may have any.
 func (s *Server) exceptDenied(network netip.Prefix) string {
 	if !s.IsGuarded() {
 		return ""
@@ -215,8 +214,39 @@ func (s *Server) exceptDenied(network netip.Prefix) string {
 	return ", except where a route denies " + network.String()
 }
 
-var (
-	AllIPv4    = netip.MustParsePrefix("0.0.0.0/0")
-	allIPv6    = netip.MustParsePrefix("::/0")
-	MappedIPv4 = netip.MustParsePrefix("::ffff:0:0/96")
-)
+func (rd *reader) addCertificates(l *Listener) {
+	p := &rd.site.Proxy
+	var unusable [][2]string
+	for _, s := range append([]*Server{l.Fallback}, l.Servers...) {
+		keys := s.All("ssl_certificate_key")
+		for i, d := range s.All("ssl_certificate") {
+			pair := [2]string{rd.site.InDir(d.Arg(0)), ""}
+			if i < len(keys) {
+				pair[1] = rd.site.InDir(keys[i].Arg(0))
+			}
+			if slices.Contains(p.Certificates, pair) || slices.Contains(unusable, pair) {
+				continue
+			}
+			if err := checkPair(pair); err != nil {
+				unusable = append(unusable, pair)
+				rd.log.Report(d, "HTTPS lacks this certificate until you add it to proxy: "+err.Error())
+			} else {
+				p.Certificates = append(p.Certificates, pair)
+			}
+		}
+	}
+	if p.Certificates == nil {
+		p.Certificates, p.Disabled = unusable, true
+		rd.log.Report(l.first, "there is no HTTPS without a certificate, so its options in proxy are comments: convert as a user who can read the certificate, or name it there by hand")
+	}
+}
+
+func checkPair(pair [2]string) error {
+	for _, name := range pair {
+		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // reading a pipe might never end
+			return fmt.Errorf("%s is not a file", name)
+		}
+	}
+	_, err := pemfile.KeyPair(pair[0], pair[1])
+	return err
+}

@@ -134,14 +134,68 @@ func (s *Scope) Descend(path string, whole bool) (found *Scope, regexes []*Scope
 	return s, s.Regexes
 }
 
+// LocationOf returns the location that nginx chooses for a path, or the server's own scope.
+func (s *Server) LocationOf(path string) *Scope {
+	found, regexes := s.Descend(path, true)
+	for {
+		i := slices.IndexFunc(regexes, func(l *Scope) bool { return l.Regex.Matches(path) })
+		if i < 0 {
+			return found
+		}
+		found, regexes = regexes[i], regexes[i].Regexes
+	}
+}
+
+// ExactInternalAmong returns an exact location with internal for one of some paths, or nil.
+// Needed by: location /a/ { rewrite ^/a/(.*) /b/$1 break; proxy_pass http://app; } location = /b/c { internal; }
+func (s *Server) ExactInternalAmong(paths *pattern.Pattern) *Scope {
+	for _, l := range s.Internals {
+		if l.Exact && paths.Matches(l.Path) {
+			return l
+		}
+	}
+	return nil
+}
+
+// PrefixAround returns what the paths of a location begin with, even if it has a regular expression.
+func (l *Scope) PrefixAround() string {
+	for l.Regex != nil {
+		l = l.Parent
+	}
+	return l.Path
+}
+
+// PatternOf returns the pattern for the paths of a location. For a regular expression, it ignores the locations around it.
+func PatternOf(patterns *pattern.Comparer, l *Scope) *pattern.Pattern {
+	if l.Exact {
+		return patterns.Compiled("^" + pattern.Quote(l.Path) + `\z`)
+	}
+	return cmp.Or(l.Regex, patterns.Prefix(l.Path))
+}
+
+// WholePaths returns all paths of a location, or nil if they are no short list.
+func (l *Scope) WholePaths() (paths []string) {
+	if l.Exact {
+		return []string{l.Path}
+	}
+	if l.Regex == nil || !IsSpread(l.Regex) {
+		return nil
+	}
+	for _, h := range l.Regex.Heads {
+		if h.Open {
+			return nil
+		}
+		paths = append(paths, h.Text)
+	}
+	return paths
+}
+
 // Hidden stands for the paths of a rewrite that is left out.
 type Hidden struct {
 	Directive *Directive
 	Paths     *pattern.Pattern // matches at least those
 	Location  *Scope           // that the rewrite stands in, if that is left out too
 }
-
-func HasPrefix(p *pattern.Pattern) bool { return p != nil && len(p.Lead) > len("/") }
 
 // Concerns reports whether the requests that get a location may get the rewrite in nginx.
 func (h Hidden) Concerns(chosen *Scope) bool {
@@ -161,56 +215,18 @@ func (h Hidden) Concerns(chosen *Scope) bool {
 	return !sibling.NoRegex && !chosen.Exact && chosen.Regex == nil
 }
 
-// PrefixAround returns what the paths of a location begin with, even if it has a regular expression.
-func (l *Scope) PrefixAround() string {
-	for l.Regex != nil {
-		l = l.Parent
-	}
-	return l.Path
-}
+// HasPrefix reports whether the paths of a pattern share more than their first slash.
+func HasPrefix(p *pattern.Pattern) bool { return p != nil && len(p.Lead) > len("/") }
 
-// PatternOf returns the pattern for the paths of a location. For a regular expression, it ignores the locations around it.
-func PatternOf(patterns *pattern.Comparer, l *Scope) *pattern.Pattern {
-	if l.Exact {
-		return patterns.Compiled("^" + pattern.Quote(l.Path) + `\z`)
-	}
-	return cmp.Or(l.Regex, patterns.Prefix(l.Path))
-}
-
-// A location whose expression has no form in RE2 first gets a wider pattern. What becomes of it depends on where it
-// leads requests, so these changes complete the reading. They are made before the first request is answered.
-
-// LeaveOut removes such a location.
+// LeaveOut removes a location whose expression has no form in RE2. What becomes of such a location depends on where it
+// leads requests, so LeaveOut, LimitTo and DenyAll complete the reading, before the first request is answered.
 func (l *Scope) LeaveOut() {
 	l.Parent.Regexes = slices.DeleteFunc(l.Parent.Regexes, func(o *Scope) bool { return o == l })
 }
 
-// LimitTo gives it only some paths, and removes its rewrites, which would run before a denial.
+// LimitTo gives such a location only some paths, and removes its rewrites, which would run before a denial.
 func (l *Scope) LimitTo(paths *pattern.Pattern) { l.Regex, l.Script = paths, Script{} }
 
-// DenyAll has it reject its requests.
 func (l *Scope) DenyAll() {
 	l.Guards, l.Own["location"], l.Regexes = append(l.Guards, l.Directive), []*Directive{l.Directive}, nil
-}
-
-// LocationOf returns the location that nginx chooses for a path, or the server's own scope.
-func (s *Server) LocationOf(path string) *Scope {
-	found, regexes := s.Descend(path, true)
-	for {
-		i := slices.IndexFunc(regexes, func(l *Scope) bool { return l.Regex.Matches(path) })
-		if i < 0 {
-			return found
-		}
-		found, regexes = regexes[i], regexes[i].Regexes
-	}
-}
-
-// ExactInternalAmong returns an exact location with internal for one of some paths, or nil.
-func (s *Server) ExactInternalAmong(paths *pattern.Pattern) *Scope {
-	for _, l := range s.Internals {
-		if l.Exact && paths.Matches(l.Path) {
-			return l
-		}
-	}
-	return nil
 }

@@ -37,8 +37,7 @@ const (
 )
 
 func (rd *reader) readMap(d *Directive) *Map {
-	m := &Map{Directive: d, ByKey: map[string]string{}, Values: map[string]bool{}}
-	m.uses = tmpl.NamesIn(d.Arg(0))
+	m := &Map{Directive: d, ByKey: map[string]string{}, Values: map[string]bool{}, uses: tmpl.NamesIn(d.Arg(0))}
 	hasHostnames := false
 	for _, line := range d.Block {
 		m.uses = append(m.uses, tmpl.NamesIn(line.Arg(0))...)
@@ -67,79 +66,7 @@ func (rd *reader) readMap(d *Directive) *Map {
 	return m
 }
 
-func ExpressionTest(source string, ignoresCase bool) Test {
-	re, _ := pattern.FromPCRE(source, ignoresCase) // nil is reported where it is used
-	return Test{Text: source, IsRegex: true, IgnoresCase: ignoresCase, Regex: re}
-}
-
-// VariablesIn returns the names of the variables that a text needs, also through maps.
-func (all *Site) VariablesIn(text string) []string {
-	names := Unique(tmpl.NamesIn(text))
-	for i := 0; i < len(names) && i <= MaxMaps; i++ {
-		if m := all.Maps[names[i]]; m != nil {
-			names = Unique(append(names, m.uses...))
-		}
-	}
-	return names
-}
-
-func LowerASCII(text string) string {
-	return strings.Map(func(r rune) rune {
-		if 'A' <= r && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, text)
-}
-
-// hasOwnTexts reports whether a map has a fixed value that is not just its key.
-func (m *Map) hasOwnTexts() bool {
-	return slices.ContainsFunc(m.Directive.Block, func(line *Directive) bool {
-		return line.Args != nil && !strings.HasPrefix(line.Arg(0), "$") && line.Arg(0) != line.Name
-	})
-}
-
-// IsOfPaths reports whether the map is a table of so many redirects or the like that each key gets a zone.
-func (m *Map) IsOfPaths() bool {
-	return len(m.Values) > MaxEntries/2 && (m.Directive.Arg(0) == "$uri" || m.Directive.Arg(0) == "$request_uri")
-}
-
-// OnlyOmitsForStatuses reports whether a map gives one fixed text, except for a few statuses other than 200. It may be nil.
-func (m *Map) OnlyOmitsForStatuses() bool {
-	if m == nil || m.Directive.Arg(0) != "$status" || m.IsOpaque || m.Regexes != nil || m.Otherwise == "" || strings.Contains(m.Otherwise, "$") || !IsHeader("A", m.Otherwise) {
-		return false
-	}
-	return !slices.ContainsFunc(m.Literals, func(e Entry) bool { return e.Value != "" || e.Text == "200" })
-}
-
-// WhyNoMap names the likely reason that a map is not translated, and a remedy.
-func WhyNoMap(m *Map) string {
-	formless := slices.IndexFunc(m.Regexes, func(e Entry) bool { return e.IsRegex && e.Regex == nil })
-	switch key := m.Directive.Arg(0); {
-	case m.Directive.Name == "geo":
-		return "geo needs a plain list of networks, and the client's own address: write it so, or use allow and deny, and convert again"
-	case m.IsOpaque:
-		return fmt.Sprintf("the map of line %d has an include that is missing, too many lines, or hostnames with keys that depend on a final dot: change that, or write the routes by hand", m.Directive.Line)
-	case formless >= 0:
-		return fmt.Sprintf("regular expression number %d in the map of line %d %s", formless+1, m.Directive.Line, HasNoForm)
-	case tmpl.Variable.FindString(key) != key:
-		return fmt.Sprintf("the key of line %d has several parts: give each part a map of its own, join those in the key, and convert again", m.Directive.Line)
-	case strings.HasPrefix(key, "$sent_"), strings.HasPrefix(key, "$upstream_"), key == "$status":
-		return fmt.Sprintf("the map of line %d depends on the response: write a location for each value, or let the application decide", m.Directive.Line)
-	}
-	return fmt.Sprintf("a fallback, an index or a capture may change what the map of line %d gives, or it needs too many or too complex routes: write a location for each value", m.Directive.Line)
-}
-
-// MapOf returns the map whose variable a template is, or nil.
-func (all *Site) MapOf(template string) (string, *Map) {
-	name := tmpl.UnknownName(template)
-	return name, all.Maps[name]
-}
-
-// The keys of geo, and those of a map with hostnames, are not tried in the order of the file: the most specific one counts.
-// Both become maps whose lines are in that order.
-
-// readGeo reads a block "geo" as a map for the client's address.
+// readGeo reads a block "geo" as a map for the client's address. The most specific network counts, so that comes first.
 func readGeo(d *Directive) *Map {
 	named := *d
 	if len(d.Args) == 1 {
@@ -183,7 +110,8 @@ func readGeo(d *Directive) *Map {
 	return m
 }
 
-// asHostnames turns the keys of a map with hostnames into expressions. nginx looks a text up without its final dot, which $host never has.
+// asHostnames turns the keys of a map with hostnames into expressions, the most specific one first.
+// nginx looks a text up without its final dot, which $host never has.
 func (rd *reader) asHostnames(m *Map) {
 	isOfHost := tmpl.NameOf(m.Directive.Arg(0)) == "host"
 	var names, whole []Entry
@@ -224,6 +152,7 @@ var endsInDot = regexp.MustCompile(`[\w)]\\\.$`)
 var looksAround = regexp.MustCompile(`\$|\\[zZ]|\(\?<?[=!]`)
 
 // mayNoticeFinalDot reports whether an expression may match a text and not that text with a final dot, or the other way round.
+// Needed by: if ($m) { return 403; } (after map $http_a $m { hostnames; ~a.$ 1; })
 func mayNoticeFinalDot(patterns *pattern.Comparer, source string, ignoresCase bool) bool {
 	if looksAround.MatchString(source) || HasInnerStart(source) {
 		return true
@@ -231,4 +160,83 @@ func mayNoticeFinalDot(patterns *pattern.Comparer, source string, ignoresCase bo
 	source = strings.NewReplacer(`\\`, `\\`, `\b`, "", `\B`, "").Replace(strings.TrimPrefix(source, "^"))
 	whole, err := pattern.FromPCRE("^/(?:"+source+")$", ignoresCase) // patterns are compared as those for paths
 	return err != nil || whole.Matches("/") || patterns.Overlap(whole, patterns.Compiled(`\.$`))
+}
+
+// VariablesIn returns the names of the variables that a text needs, also through maps.
+func (si *Site) VariablesIn(text string) []string {
+	names := Unique(tmpl.NamesIn(text))
+	for i := 0; i < len(names) && i <= MaxMaps; i++ {
+		if m := si.Maps[names[i]]; m != nil {
+			names = Unique(append(names, m.uses...))
+		}
+	}
+	return names
+}
+
+// HasExpressions reports whether looking up a map may replace a request's captures.
+func (si *Site) HasExpressions(name string) bool {
+	return slices.ContainsFunc(si.VariablesIn("$"+name), func(used string) bool {
+		m := si.Maps[used]
+		return m != nil && len(m.Regexes) > 0 && !m.Regexes[len(m.Regexes)-1].IsLiteral
+	})
+}
+
+func (m *Map) hasOwnTexts() bool {
+	return slices.ContainsFunc(m.Directive.Block, func(line *Directive) bool {
+		return line.Args != nil && !strings.HasPrefix(line.Arg(0), "$") && line.Arg(0) != line.Name
+	})
+}
+
+// IsOfPaths reports whether the map is a table of so many redirects or the like that each key gets a zone.
+func (m *Map) IsOfPaths() bool {
+	return len(m.Values) > MaxEntries/2 && (m.Directive.Arg(0) == "$uri" || m.Directive.Arg(0) == "$request_uri")
+}
+
+// OnlyOmitsForStatuses reports whether a map gives one fixed text, except for a few statuses other than 200. It may be nil.
+// Needed by: add_header A $m; (after map $status $m { default a; 404 ""; })
+func (m *Map) OnlyOmitsForStatuses() bool {
+	if m == nil || m.Directive.Arg(0) != "$status" || m.IsOpaque || m.Regexes != nil {
+		return false
+	}
+	isFixedText := m.Otherwise != "" && !strings.Contains(m.Otherwise, "$") && IsHeader("A", m.Otherwise)
+	return isFixedText && !slices.ContainsFunc(m.Literals, func(e Entry) bool { return e.Value != "" || e.Text == "200" })
+}
+
+// WhyNoMap names the likely reason that a map is not translated, and a remedy.
+func WhyNoMap(m *Map) string {
+	formless := slices.IndexFunc(m.Regexes, func(e Entry) bool { return e.IsRegex && e.Regex == nil })
+	switch key := m.Directive.Arg(0); {
+	case m.Directive.Name == "geo":
+		return "geo needs a plain list of networks, and the client's own address: write it so, or use allow and deny, and convert again"
+	case m.IsOpaque:
+		return fmt.Sprintf("the map of line %d has an include that is missing, too many lines, or hostnames with keys that depend on a final dot: change that, or write the routes by hand", m.Directive.Line)
+	case formless >= 0:
+		return fmt.Sprintf("regular expression number %d in the map of line %d %s", formless+1, m.Directive.Line, HasNoForm)
+	case tmpl.Variable.FindString(key) != key:
+		return fmt.Sprintf("the key of line %d has several parts: give each part a map of its own, join those in the key, and convert again", m.Directive.Line)
+	case strings.HasPrefix(key, "$sent_"), strings.HasPrefix(key, "$upstream_"), key == "$status":
+		return fmt.Sprintf("the map of line %d depends on the response: write a location for each value, or let the application decide", m.Directive.Line)
+	}
+	return fmt.Sprintf("a fallback, an index or a capture may change what the map of line %d gives, or it needs too many or too complex routes: write a location for each value", m.Directive.Line)
+}
+
+// MapOf returns the map whose variable a template is, or nil.
+func (si *Site) MapOf(template string) (string, *Map) {
+	name := tmpl.UnknownName(template)
+	return name, si.Maps[name]
+}
+
+// MaxRoutesOfAnswer returns how many routes maps may make of one. They may do that everywhere, and a configuration has a limit of routes.
+func (si *Site) MaxRoutesOfAnswer() int {
+	const mostRoutes = 1000
+	return min(MaxEntries, mostRoutes/(si.answeringLines+1))
+}
+
+func LowerASCII(text string) string {
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r + 'a' - 'A'
+		}
+		return r
+	}, text)
 }

@@ -14,9 +14,7 @@ import (
 // addTrusted translates set_real_ip_from, real_ip_header and the PROXY protocol, which Rondel has for all servers together.
 func (rd *reader) addTrusted(listeners []*Listener) {
 	p, counts := &rd.site.Proxy, map[*Scope]int{} // how many networks each block trusts
-	for _, l := range listeners {
-		p.ProxyProtocol = p.ProxyProtocol || l.proxyProtocol
-	}
+	p.ProxyProtocol = slices.ContainsFunc(listeners, func(l *Listener) bool { return l.proxyProtocol })
 	for _, s := range rd.site.Servers {
 		holder := s.Holder("set_real_ip_from")
 		if _, known := counts[holder]; known {
@@ -40,7 +38,7 @@ func (rd *reader) addTrusted(listeners []*Listener) {
 	for _, l := range listeners {
 		if p.ProxyProtocol && (p.Trusted == nil || !l.proxyProtocol) {
 			p.ProxyProtocol = false
-			rd.loseRealIP(l.d, "proxy_protocol holds for both listeners, and needs the addresses of the load balancers")
+			rd.loseRealIP(l.first, "proxy_protocol holds for both listeners, and needs the addresses of the load balancers")
 		}
 	}
 	if rd.site.LostRealIP != nil {
@@ -48,39 +46,7 @@ func (rd *reader) addTrusted(listeners []*Listener) {
 	}
 }
 
-const TrustsFewer = "trusted_proxies holds for all servers, and this one trusts fewer: move set_real_ip_from to the block http"
-
-// ReadsClient reports whether a server has a rate limit, or a line with the client's address.
-func (s *Server) ReadsClient() bool {
-	var reads func(d *Directive) bool
-	reads = func(d *Directive) bool {
-		return d.Name == "limit_req" || slices.ContainsFunc(d.Args, NamesClient.MatchString) || slices.ContainsFunc(d.Block, reads)
-	}
-	return reads(s.Directive) || slices.ContainsFunc(slices.Concat(s.All("limit_req"), s.All("add_header")), reads)
-}
-
-// NamesClient finds the variables, and their marks, that have the client's address.
-var NamesClient = regexp.MustCompile(`(?i)remote_addr|proxy_add_x_forwarded_for`)
-
-// WhyOtherClient says why the proxy may take another address for the client than a server does, or else returns "".
-func (all *Site) WhyOtherClient(s *Server) string {
-	switch {
-	case all.LostRealIP != nil:
-		return fmt.Sprintf("clients have other addresses because of line %d", all.LostRealIP.Line)
-	case s.TrustsFewer:
-		return TrustsFewer
-	}
-	return ""
-}
-
-// OverridesBalancer reports whether a line sets a forwarding header to which Rondel would let a trusted proxy contribute.
-// The name is in lower case.
-func (all *Site) OverridesBalancer(name, value string) bool {
-	isOwn := name == "x-forwarded-for" && value == "$remote_addr" || name == "x-forwarded-proto" && value == "$scheme"
-	return isOwn && all.Proxy.ClientHeader != ""
-}
-
-// checkRealIP reports where a server finds the client in another way than the proxy.
+// Needed by: location /a/ { set_real_ip_from 10.0.0.1; }
 func (rd *reader) checkRealIP(s *Server) {
 	lines := s.All("set_real_ip_from")
 	for _, l := range slices.Concat(s.Locations, s.Regexes) {
@@ -116,4 +82,37 @@ func (rd *reader) useRealIPHeader(d *Directive, name string) {
 func (rd *reader) loseRealIP(d *Directive, reason string) {
 	rd.site.LostRealIP = d
 	rd.log.Report(d, "clients have the address that connects, until you set trusted_proxies by hand: "+reason)
+}
+
+const TrustsFewer = "trusted_proxies holds for all servers, and this one trusts fewer: move set_real_ip_from to the block http"
+
+// ReadsClient reports whether a server has a rate limit, or a line with the client's address.
+func (s *Server) ReadsClient() bool {
+	var reads func(d *Directive) bool
+	reads = func(d *Directive) bool {
+		return d.Name == "limit_req" || slices.ContainsFunc(d.Args, NamesClient.MatchString) || slices.ContainsFunc(d.Block, reads)
+	}
+	return reads(s.Directive) || slices.ContainsFunc(slices.Concat(s.All("limit_req"), s.All("add_header")), reads)
+}
+
+// NamesClient finds the variables, and their marks, that have the client's address.
+var NamesClient = regexp.MustCompile(`(?i)remote_addr|proxy_add_x_forwarded_for`)
+
+// WhyOtherClient says why the proxy may take another address for the client than a server does, or else returns "".
+func (si *Site) WhyOtherClient(s *Server) string {
+	switch {
+	case si.LostRealIP != nil:
+		return fmt.Sprintf("clients have other addresses because of line %d", si.LostRealIP.Line)
+	case s.TrustsFewer:
+		return TrustsFewer
+	}
+	return ""
+}
+
+// OverridesBalancer reports whether a line sets a forwarding header to which Rondel would let a trusted proxy contribute.
+// The name is in lower case.
+// Needed by: set_real_ip_from 10.0.0.1; location / { proxy_set_header X-Forwarded-For $remote_addr; proxy_pass http://app; }
+func (si *Site) OverridesBalancer(name, value string) bool {
+	isOwn := name == "x-forwarded-for" && value == "$remote_addr" || name == "x-forwarded-proto" && value == "$scheme"
+	return isOwn && si.Proxy.ClientHeader != ""
 }

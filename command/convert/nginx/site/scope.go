@@ -49,8 +49,7 @@ var places = map[string]string{
 func (rd *reader) readScope(block *Directive, parent *Scope) *Scope {
 	s := &Scope{Directive: block, Parent: parent, Own: map[string][]*Directive{}}
 	if block.Name == "server" {
-		s.Server = &Server{Scope: s, FirstSets: map[string]*Directive{}, literals: rd.site.literals, ByName: map[string]*Scope{}, HasZones: map[*pattern.Pattern]bool{}, PatternLines: map[*pattern.Pattern]*Directive{}, OnlyRejects: map[*pattern.Pattern]bool{}}
-		rd.site.Servers = append(rd.site.Servers, s.Server)
+		s.Server = rd.addServer(s)
 	} else if parent != nil {
 		s.Server = parent.Server
 	}
@@ -62,10 +61,7 @@ func (rd *reader) readScope(block *Directive, parent *Scope) *Scope {
 			continue
 		}
 		rd.checkExpressions(d)
-		name := d.Name
-		if shared, ok := sharedName[name]; ok {
-			name = shared
-		}
+		name := cmp.Or(sharedName[d.Name], d.Name)
 		s.Own[name] = append(s.Own[name], d)
 		switch {
 		case r.effect == harmless:
@@ -169,17 +165,8 @@ func (s *Scope) Location() *Scope {
 	return s
 }
 
-// LostGuard returns a guard in force that cannot be kept, or nil.
-func (s *Scope) LostGuard(scheme string) *Directive {
-	for outer := s; outer != nil; outer = outer.Parent {
-		for _, d := range outer.Guards {
-			if s.IsOn(d.Name) && (scheme == "https" || !strings.HasPrefix(d.Name, "ssl_")) {
-				return d
-			}
-		}
-	}
-	return nil
-}
+// HandlerInForce returns the directive that passes a scope's requests on, or nil if they get files.
+func (s *Scope) HandlerInForce() *Directive { return cmp.Or(s.Handler, s.Location().Handler) }
 
 // Hint returns what a route for the scope may be named after.
 func (s *Scope) Hint() string {
@@ -189,7 +176,7 @@ func (s *Scope) Hint() string {
 		}
 		return s.Path
 	}
-	source := strings.NewReplacer("(?i)", "", `\d`, "", `\w`, "", "a-z", "", "A-Z", "", "0-9", "").Replace(s.Directive.Arg(len(s.Directive.Args) - 1))
+	source := strings.NewReplacer("(?i)", "", `\d`, "", `\w`, "", "a-z", "", "A-Z", "", "0-9", "").Replace(lastArg(s.Directive))
 	words := strings.Split(draft.Name(strings.TrimPrefix(source, "^"+s.Parent.Path)), "-")
 	switch {
 	case strings.HasPrefix(source, `/\.`):
@@ -202,18 +189,4 @@ func (s *Scope) Hint() string {
 		return s.Parent.Path + "-scripts"
 	}
 	return s.Parent.Path + "-" + strings.Join(words[:min(len(words), 3)], "-")
-}
-
-// HandlerInForce returns the directive that passes a scope's requests on, or nil if they get files.
-func (s *Scope) HandlerInForce() *Directive { return cmp.Or(s.Handler, s.Location().Handler) }
-
-// Unique returns a list without its repetitions.
-func Unique[T comparable](list []T) (out []T) {
-	seen := map[T]bool{}
-	for _, item := range list {
-		if !seen[item] {
-			out, seen[item] = append(out, item), true
-		}
-	}
-	return out
 }

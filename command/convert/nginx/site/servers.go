@@ -1,13 +1,13 @@
 package site
 
 import (
+	"cmp"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/api/pemfile"
+	"github.com/rondel-project/rondel/command/convert/nginx/tmpl"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -34,6 +34,23 @@ type Server struct {
 	pathVariables []string              // see mayHavePath
 
 	TrustsFewer bool // than the proxy, so its clients may have other addresses there
+}
+
+func (rd *reader) addServer(block *Scope) *Server {
+	s := &Server{
+		Scope: block, ByName: map[string]*Scope{}, FirstSets: map[string]*Directive{}, literals: rd.site.literals,
+		HasZones: map[*pattern.Pattern]bool{}, PatternLines: map[*pattern.Pattern]*Directive{}, OnlyRejects: map[*pattern.Pattern]bool{},
+	}
+	rd.site.Servers = append(rd.site.Servers, s)
+	return s
+}
+
+// WrittenNames returns the arguments of server_name. Without any, nginx has the empty name.
+func (s *Server) WrittenNames() (names []string) {
+	if names = argsOf(s.Own["server_name"]); names == nil {
+		return []string{""}
+	}
+	return names
 }
 
 func (rd *reader) readNames(s *Server, l *Listener) {
@@ -64,20 +81,26 @@ func (rd *reader) readNames(s *Server, l *Listener) {
 	}
 }
 
+// ServerName returns the template for $server_name.
+func (si *Site) ServerName(s *Server) string {
+	if lines := s.Own["server_name"]; lines != nil {
+		return strings.Replace(strings.TrimPrefix(strings.ToLower(lines[0].Arg(0)), "."), "$hostname", tmpl.Unknown("hostname"), 1)
+	}
+	if si.IsBare { // the name is in another file
+		return tmpl.Unknown("server_name")
+	}
+	return ""
+}
+
 // hasUnderscoreApart reports whether the host "_" gets another server than the default one. For nginx it is a name like any other.
+// Needed by: server_name _; deny all; (in a second server)
 func (l *Listener) hasUnderscoreApart() bool {
 	for _, s := range l.Servers {
-		if slices.ContainsFunc(s.Own["server_name"], func(d *Directive) bool { return slices.Contains(d.Args, "_") }) {
+		if slices.Contains(s.WrittenNames(), "_") {
 			return s != l.Fallback
 		}
 	}
 	return false
-}
-
-func IsHost(name string) bool {
-	return len(name) <= 253 && !slices.ContainsFunc(strings.Split(name, "."), func(label string) bool {
-		return label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != ""
-	})
 }
 
 // Hosts returns which server has each name. Of two, the first has it, and the second loses all of that group.
@@ -102,51 +125,6 @@ func (l *Listener) Hosts() map[string]*Server {
 	return byName
 }
 
-// InDir returns the whole path of a file that the configuration names.
-func (all *Site) InDir(name string) string {
-	if path.IsAbs(name) {
-		return name
-	}
-	return path.Join(all.file.Dir, name)
-}
-
-func (rd *reader) addCertificates(l *Listener) {
-	p := &rd.site.Proxy
-	var unusable [][2]string
-	for _, s := range append([]*Server{l.Fallback}, l.Servers...) {
-		keys := s.All("ssl_certificate_key")
-		for i, d := range s.All("ssl_certificate") {
-			pair := [2]string{rd.site.InDir(d.Arg(0)), ""}
-			if i < len(keys) {
-				pair[1] = rd.site.InDir(keys[i].Arg(0))
-			}
-			if slices.Contains(p.Certificates, pair) || slices.Contains(unusable, pair) {
-				continue
-			}
-			if err := checkPair(pair); err != nil {
-				unusable = append(unusable, pair)
-				rd.log.Report(d, "HTTPS lacks this certificate until you add it to proxy: "+err.Error())
-			} else {
-				p.Certificates = append(p.Certificates, pair)
-			}
-		}
-	}
-	if p.Certificates == nil {
-		p.Certificates, p.Disabled = unusable, true
-		rd.log.Report(l.d, "there is no HTTPS without a certificate, so its options in proxy are comments: convert as a user who can read the certificate, or name it there by hand")
-	}
-}
-
-func checkPair(pair [2]string) error {
-	for _, name := range pair {
-		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // reading a pipe might never end
-			return fmt.Errorf("%s is not a file", name)
-		}
-	}
-	_, err := pemfile.KeyPair(pair[0], pair[1])
-	return err
-}
-
 // LostName is the name of a guarded server that has no routes. The default server must not get its requests,
 // since it may pass them to the same application.
 type LostName struct {
@@ -155,6 +133,7 @@ type LostName struct {
 	Reason    string
 }
 
+// Needed by: server_name admin.*; deny all; (in a second server)
 func (l *Listener) denyName(d *Directive, name, reason string) {
 	source, isRegex := strings.CutPrefix(name, "~")
 	if name == "$hostname" {
@@ -172,13 +151,12 @@ func (l *Listener) denyName(d *Directive, name, reason string) {
 }
 
 // denyServers denies the names of the guarded ones among the servers of another address.
+// Needed by: listen 10.0.0.1:80; server_name a.test; deny all; (in a second server)
 func (l *Listener) denyServers(others []*Server) {
 	isTaken := map[string]bool{"": true, "_": true}
 	for _, s := range l.Servers {
-		for _, d := range s.Own["server_name"] {
-			for _, name := range d.Args {
-				isTaken[name] = true
-			}
+		for _, name := range s.WrittenNames() {
+			isTaken[name] = true
 		}
 	}
 	for _, s := range others {
@@ -195,12 +173,35 @@ func (l *Listener) denyServers(others []*Server) {
 	}
 }
 
-// HasManyHeaders reports whether a server's routes would repeat many headers. The proxy's section can have them only
-// without redirect_https, whose responses would get them too.
-func (s *Server) HasManyHeaders() bool {
-	return len(s.All("add_header"))*len(slices.Concat(s.Locations, s.Regexes)) > 20
+func IsHost(name string) bool {
+	return len(name) <= 253 && !slices.ContainsFunc(strings.Split(name, "."), func(label string) bool {
+		return label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != ""
+	})
 }
 
-func (s *Server) ReadsUnderscores() bool {
-	return s.IsOn("underscores_in_headers") || s.Last("ignore_invalid_headers").Arg(0) == "off"
+// CompareNames sorts the names of hosts with the most specific one first.
+func CompareNames(a, b string) int {
+	return cmp.Or(wildcardRank(a)-wildcardRank(b), len(strings.TrimPrefix(b, "*"))-len(strings.TrimPrefix(a, "*")))
+}
+
+// wildcardRank is 0 for a whole name, 1 for "*.example.com" and ".example.com", and 2 for "example.*".
+func wildcardRank(host string) int {
+	switch {
+	case strings.HasPrefix(host, "*."), strings.HasPrefix(host, "."):
+		return 1
+	case strings.HasSuffix(host, ".*"):
+		return 2
+	}
+	return 0
+}
+
+// HostExpression returns a regular expression for a name such as "*.example.com".
+func HostExpression(host string) string {
+	if domain, ok := strings.CutPrefix(host, "."); ok {
+		return "(?:[^/:]*[.])?" + pattern.Quote(domain)
+	}
+	if wildcardRank(host) == 0 {
+		return pattern.Quote(host)
+	}
+	return strings.Replace(pattern.Quote(host), `\*`, "[^/:]*", 1)
 }

@@ -2,6 +2,7 @@ package site
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -39,7 +40,6 @@ type Site struct {
 	answeringLines int        // the locations, rewrites and returns of the file
 }
 
-// reader builds a Site.
 type reader struct {
 	site     *Site
 	patterns *pattern.Comparer
@@ -104,19 +104,33 @@ func (rd *reader) httpBlock() []*Directive {
 	return top
 }
 
+// InDir returns the whole path of a file that the configuration names.
+func (si *Site) InDir(name string) string {
+	if path.IsAbs(name) {
+		return name
+	}
+	return path.Join(si.file.Dir, name)
+}
+
+func lastArg(d *Directive) string { return d.Arg(max(len(d.Args)-1, 0)) }
+
+func argsOf(lines []*Directive) (args []string) {
+	for _, d := range lines {
+		args = append(args, d.Args...)
+	}
+	return args
+}
+
 // Log collects the messages that hold whichever routes there are, and the first error.
 type Log struct {
 	Notes []draft.Note
 	Err   error
 }
 
-// Add adds a message.
 func (l *Log) Add(n draft.Note) { l.Notes = append(l.Notes, n) }
 
-// Report adds a message about a difference.
 func (l *Log) Report(d *Directive, text string) { l.Add(Note(d, text)) }
 
-// Remark adds one about a difference that does not count.
 func (l *Log) Remark(d *Directive, text string) { l.Add(Remark(d, text)) }
 
 // Fail ends the conversion with an error.
@@ -138,7 +152,16 @@ func Remark(d *Directive, text string) draft.Note {
 	return draft.Note{Place: Place(d), Text: text, Minor: true}
 }
 
-// DenialNote returns the message about requests that are denied because a guard cannot be kept.
 func DenialNote(d *Directive, reason string) draft.Note {
 	return Note(d, "requests are denied: "+reason)
+}
+
+func Unique[T comparable](list []T) (out []T) {
+	seen := map[T]bool{}
+	for _, item := range list {
+		if !seen[item] {
+			out, seen[item] = append(out, item), true
+		}
+	}
+	return out
 }

@@ -22,7 +22,7 @@ type Script struct {
 type Step struct {
 	Directive *Directive
 	Regex     *pattern.Pattern // of a rewrite or a condition; nil if it has no form in RE2
-	Wide      *pattern.Pattern // of a rewrite without re: it matches at least what the expression does
+	Wide      *pattern.Pattern // of a rewrite without Regex: it matches at least what the expression does
 	Body      *Scope           // of an if
 
 	IsForMissingFiles bool // it stands in an if that holds only for those
@@ -32,7 +32,8 @@ type Step struct {
 func (st *Step) Paths() *pattern.Pattern { return cmp.Or(st.Regex, st.Wide) }
 
 func (rd *reader) readStep(d *Directive, s *Scope) *Step {
-	st := &Step{Directive: d, IsForMissingFiles: s.Directive.Name == "if" && strings.HasPrefix(s.Directive.Arg(0), "!-") && slices.Contains(OwnFile, s.Directive.Arg(1))}
+	st := &Step{Directive: d}
+	st.IsForMissingFiles = s.Directive.Name == "if" && strings.HasPrefix(s.Directive.Arg(0), "!-") && slices.Contains(OwnFile, s.Directive.Arg(1))
 	switch d.Name {
 	case "rewrite":
 		if st.Regex = rd.readPattern(d, s.Server, d.Arg(0), false); st.Regex == nil {
@@ -50,14 +51,13 @@ func (rd *reader) readStep(d *Directive, s *Scope) *Step {
 		st.Body = rd.readScope(d, s)
 		name, operator := tmpl.NameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")
 		s.Server.Tested = append(s.Server.Tested, name)
-		if name == "uri" && operator == "=" && IsPlain(d.Arg(2)) {
+		switch isRegex := operator == "~" || operator == "~*"; {
+		case name == "uri" && operator == "=" && IsPlain(d.Arg(2)):
 			st.Regex = rd.readPattern(d, s.Server, pattern.Exact(d.Arg(2)).Source, false)
-		} else if operator == "~" || operator == "~*" {
-			if name == "uri" {
-				st.Regex = rd.readPattern(d, s.Server, d.Arg(2), operator == "~*")
-			} else {
-				st.Regex, _ = pattern.FromPCRE(d.Arg(2), operator == "~*") // nil is reported where it is used
-			}
+		case name == "uri" && isRegex:
+			st.Regex = rd.readPattern(d, s.Server, d.Arg(2), operator == "~*")
+		case isRegex:
+			st.Regex = ExpressionTest(d.Arg(2), operator == "~*").Regex
 		}
 	}
 	return st
@@ -78,7 +78,6 @@ func (s *Script) index() {
 	}
 }
 
-// redirectsLiterals reports whether a step redirects only a few whole paths.
 func (st *Step) redirectsLiterals() bool {
 	isOpen := func(h pattern.Head) bool { return h.Open }
 	return st.Directive.Name == "rewrite" && st.RedirectStatus() != 0 && st.Regex != nil && IsSpread(st.Regex) && !slices.ContainsFunc(st.Regex.Heads, isOpen)
@@ -90,6 +89,23 @@ func (st *Step) goesOnRewritten() bool {
 		return slices.ContainsFunc(st.Body.Script.Steps, (*Step).goesOnRewritten)
 	}
 	return st.Directive.Name == "rewrite" && st.Directive.Arg(2) == "" && st.RedirectStatus() == 0
+}
+
+// RedirectsOrRewrites reports whether the block of an if gives requests another answer or path, other than an error.
+func (st *Step) RedirectsOrRewrites() bool {
+	return slices.ContainsFunc(st.Directive.Block, func(d *Directive) bool {
+		return d.Name == "rewrite" || d.Name == "return" && !MayReject([]*Directive{d})
+	})
+}
+
+// OnlyTestsFiles reports whether each step is a return, or an if that tests a file and has only such steps. Those change no path or capture.
+func (s *Script) OnlyTestsFiles() bool {
+	return !slices.ContainsFunc(s.Steps, func(st *Step) bool {
+		if st.Directive.Name != "if" {
+			return st.Directive.Name != "return"
+		}
+		return !strings.HasPrefix(strings.TrimPrefix(st.Directive.Arg(0), "!"), "-") || !st.Body.Script.OnlyTestsFiles()
+	})
 }
 
 func IsURL(text string) bool {
@@ -113,6 +129,23 @@ func (st *Step) IsElsewhere(zone string) bool {
 	return st.Directive.Name == "rewrite" && p.Except == nil && !strings.HasPrefix(zone, p.Lead) && !strings.HasPrefix(p.Lead, zone)
 }
 
+// TestedPaths returns a pattern for at least the paths that meet a condition on $uri, or nil.
+func (st *Step) TestedPaths() *pattern.Pattern {
+	if !strings.HasPrefix(st.Directive.Arg(1), "~") {
+		return nil
+	}
+	return pattern.Loosen(st.Directive.Arg(2), st.Directive.Arg(1) == "~*")
+}
+
+// aboutURL finds the conditions that say nothing about who the client is.
+var aboutURL = regexp.MustCompile(`^(!?-[a-z]|\$(uri|document_uri|request_uri|request|args|query_string|scheme|host|http_host|request_method|http_user_agent|http_accept\w*))$`)
+
+// IsAboutClients reports whether a condition may say who the client is.
+func (si *Site) IsAboutClients(condition *Directive) bool {
+	m := si.Maps[tmpl.NameOf(condition.Arg(0))]
+	return !aboutURL.MatchString(condition.Arg(0)) && (m == nil || !aboutURL.MatchString(m.Directive.Arg(0)))
+}
+
 // Test compares a value with a text or an expression.
 type Test struct {
 	Text                            string
@@ -120,16 +153,24 @@ type Test struct {
 	Regex                           *pattern.Pattern // the expression for paths; nil if it has no form in RE2
 	Network                         netip.Prefix     // replaces the text for a line of geo
 	IsLiteral                       bool             // it is an expression or a network that nginx finds in a table, which leaves the captures as they are
-	IsAny                           bool             // see anyValue
+	IsAny                           bool             // every value passes
+}
+
+// IsSet is the test of "if ($name)".
+var IsSet = pattern.Must("^([^0]|..)")
+
+// HasNoForm ends the message about an expression that cannot be translated.
+const HasNoForm = "has no form in RE2: write it without lookarounds and backreferences"
+
+func ExpressionTest(source string, ignoresCase bool) Test {
+	re, _ := pattern.FromPCRE(source, ignoresCase) // nil is reported where it is used
+	return Test{Text: source, IsRegex: true, IgnoresCase: ignoresCase, Regex: re}
 }
 
 // HasGroups reports whether a match may fill the captures.
 func (t Test) HasGroups() bool {
 	return t.IsRegex && t.Regex != IsSet && strings.Contains(t.Text, "(") && (t.Regex == nil || t.Regex.NumSubexp() > 0)
 }
-
-// IsSet is the test of "if ($name)".
-var IsSet = pattern.Must("^([^0]|..)")
 
 // Result reports whether a value as it is written passes the test, if that is known.
 func (t Test) Result(value string) (passes, known bool) {
@@ -146,28 +187,6 @@ func (t Test) Result(value string) (passes, known bool) {
 		passes = value == t.Text
 	}
 	return passes != t.IsNegated, true
-}
-
-// aboutURL finds the conditions that say nothing about who the client is.
-var aboutURL = regexp.MustCompile(`^(!?-[a-z]|\$(uri|document_uri|request_uri|request|args|query_string|scheme|host|http_host|request_method|http_user_agent|http_accept\w*))$`)
-
-// NamesPath finds the variables that have the request's path.
-var NamesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|request_filename|fastcgi_script_name)\b`)
-
-const HasNoForm = "has no form in RE2: write it without lookarounds and backreferences"
-
-// TestedPaths returns a pattern for at least the paths that meet a condition on $uri, or nil.
-func (st *Step) TestedPaths() *pattern.Pattern {
-	if !strings.HasPrefix(st.Directive.Arg(1), "~") {
-		return nil
-	}
-	return pattern.Loosen(st.Directive.Arg(2), st.Directive.Arg(1) == "~*")
-}
-
-// IsAboutClients reports whether a condition may say who the client is.
-func (all *Site) IsAboutClients(condition *Directive) bool {
-	m := all.Maps[tmpl.NameOf(condition.Arg(0))]
-	return !aboutURL.MatchString(condition.Arg(0)) && (m == nil || !aboutURL.MatchString(m.Directive.Arg(0)))
 }
 
 // PathPattern returns the pattern for the paths that pass a test, or nil.

@@ -130,7 +130,6 @@ func (l BodyLimit) bytes() int64 {
 	return math.MaxInt64
 }
 
-// MaxBody returns the limit in force.
 func (s *Scope) MaxBody() BodyLimit {
 	if size, ok := formatSize(s.Last("client_max_body_size").Arg(0)); ok { // readKept has reported an invalid one
 		return BodyLimit(size)

@@ -89,7 +89,6 @@ func (l *Log) ReadUpstream(up *Directive) (s Service, instances []draft.Instance
 	return s, instances
 }
 
-// hashKey returns the option hash_on for the key of a hash, or "".
 func hashKey(key string) string {
 	kind, name, _ := strings.Cut(key, "_")
 	switch {
@@ -109,37 +108,8 @@ func hashKey(key string) string {
 }
 
 // IsVirtualHost reports whether an upstream is likely to choose a site by that Host. Others are better off with the client's.
-func (all *Site) IsVirtualHost(scheme, address string) bool {
+func (si *Site) IsVirtualHost(scheme, address string) bool {
 	in, _ := ParseInstance(address, 0)
 	_, err := netip.ParseAddr(in.Address)
-	return scheme == "https" || err != nil && strings.Contains(in.Address, ".") && all.Upstreams[address] == nil
-}
-
-// DefaultHeaders are the request headers that Rondel sets, with the values of nginx that mean the same.
-var DefaultHeaders = map[string]string{
-	"host":              "$host $http_host",
-	"x-real-ip":         "$remote_addr",
-	"x-forwarded-for":   "$proxy_add_x_forwarded_for $remote_addr",
-	"x-forwarded-proto": "$scheme",
-	"x-forwarded-host":  "$host $http_host",
-}
-
-func IsForwarding(name string) bool {
-	name = strings.ToLower(name)
-	return strings.HasPrefix(name, "x-forwarded-") || name == "x-real-ip" || name == "forwarded"
-}
-
-// IsFromClient reports whether a value is a forwarding header of the request, also by way of a map that has no texts of its own.
-func (all *Site) IsFromClient(value string) bool {
-	name := tmpl.UnknownName(value)
-	if m := all.Maps[name]; m != nil && !m.hasOwnTexts() {
-		name = tmpl.NameOf(m.Directive.Arg(0))
-	}
-	header, isHeader := strings.CutPrefix(name, "http_")
-	return name == "proxy_add_x_forwarded_for" || isHeader && IsForwarding(strings.ReplaceAll(header, "_", "-"))
-}
-
-// IsReplaced reports whether Rondel's own header stands for one that a file passes on from the client. The name is in lower case.
-func (all *Site) IsReplaced(name, value string) bool {
-	return DefaultHeaders[name] != "" && name != "host" && all.IsFromClient(value)
+	return scheme == "https" || err != nil && strings.Contains(in.Address, ".") && si.Upstreams[address] == nil
 }

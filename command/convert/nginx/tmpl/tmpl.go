@@ -3,6 +3,7 @@ package tmpl
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,14 +21,22 @@ const (
 	HostHeader = "${http_host}" // with its port, and in the client's case
 )
 
-// RepeatedCapture is the name of an unknown variable that stands for one of a pattern's DoubtfulCaptures.
-const RepeatedCapture = "0_repeated"
+// These are the names of unknown variables that stand for a capture.
+const (
+	RepeatedCapture = "0_repeated" // one of a pattern's DoubtfulCaptures
+	ReplacedCapture = "0_replaced" // one that a later expression may have replaced
+	HostCapture     = "0_host"     // a part of a host that no server_name lists
+)
 
-// ReplacedCapture is the name of an unknown variable that stands for a capture which a later expression may have replaced.
-const ReplacedCapture = "0_replaced"
-
-// HostCapture is the name of one that stands for a part of a host that no server_name lists.
-const HostCapture = "0_host"
+// Variable and Numbered find variables in a text of nginx. The others find marks in a template.
+var (
+	Variable     = regexp.MustCompile(`\$(\d|\w+|\{\w+\})`)
+	Numbered     = regexp.MustCompile(`\$[1-9]`)
+	Mark         = regexp.MustCompile(`\$\{\??(\w*)\}?`)
+	PathMark     = regexp.MustCompile(`\$\{(path|rest|\d+)\}`)
+	Capture      = regexp.MustCompile(`\$\{\d+\}`)
+	FirstCapture = regexp.MustCompile(`^\$\{(\d+)\}`)
+)
 
 // Unknown returns the mark for a variable that routes do not have.
 func Unknown(name string) string { return "${?" + name + "}" }
@@ -44,15 +53,32 @@ func UnknownName(template string) string {
 // Uncertain returns the template for a variable that may have been set, so that not even its map says what it is.
 func Uncertain(name string) string { return Unknown(name) + Unknown("") }
 
+func LostCapture(n int) string { return Unknown(strconv.Itoa(n)) }
+
 func IsUnknown(template string) bool { return strings.Contains(template, "${?") }
 
+// IsFixed reports whether a template has no marks.
 func IsFixed(template string) bool { return !strings.Contains(template, "${") }
 
-var (
-	Variable = regexp.MustCompile(`\$(\d|\w+|\{\w+\})`)
-	PathMark = regexp.MustCompile(`\$\{(path|rest|\d+)\}`)
-	Mark     = regexp.MustCompile(`\$\{\??(\w*)\}?`)
-)
+// IsOfPath reports whether a template has only the marks that a candidate or a rewrite can have.
+func IsOfPath(template string) bool { return IsFixed(PathMark.ReplaceAllString(template, "")) }
+
+// JoinFile joins two templates of a path, without doubling a slash.
+func JoinFile(dir, rest string) string {
+	return strings.NewReplacer("//", "/", "/"+Path, Path).Replace(dir + rest)
+}
+
+// FixedDir returns the directory that all files of a template are in.
+func FixedDir(template string) string {
+	fixed, rest, _ := strings.Cut(template, "${")
+	if strings.HasPrefix("${"+rest, Path) {
+		return strings.TrimSuffix(fixed, "/")
+	}
+	return fixed[:max(strings.LastIndex(fixed, "/"), 0)]
+}
+
+// NameOf returns "uri" for "$uri" or "${URI}".
+func NameOf(variable string) string { return strings.ToLower(strings.Trim(variable, "${}")) }
 
 // UsualName returns one name for the variables and marks that mean the same.
 func UsualName(written string) string {
@@ -62,10 +88,12 @@ func UsualName(written string) string {
 	}[name], name)
 }
 
-// IsOfPath reports whether a template has only the marks that a candidate or a rewrite can have.
-func IsOfPath(template string) bool { return IsFixed(PathMark.ReplaceAllString(template, "")) }
-
-var Capture = regexp.MustCompile(`\$\{\d+\}`)
+func NamesIn(text string) (names []string) {
+	for _, written := range Variable.FindAllString(text, -1) {
+		names = append(names, NameOf(written))
+	}
+	return names
+}
 
 // LastVariable returns the name of the variable with which a text ends, or "".
 func LastVariable(text string) string {
@@ -76,20 +104,46 @@ func LastVariable(text string) string {
 	return NameOf(all[len(all)-1])
 }
 
-func NamesIn(text string) (names []string) {
-	for _, written := range Variable.FindAllString(text, -1) {
-		names = append(names, NameOf(written))
-	}
-	return names
-}
-
 func IsCapture(name string) bool {
 	_, err := strconv.Atoi(name)
 	return err == nil
 }
 
-var FirstCapture = regexp.MustCompile(`^\$\{(\d+)\}`)
+// CutQuery splits a template of a path and a query.
+func CutQuery(template string) (path, query string) {
+	template = strings.ReplaceAll(template, IsArgs+Query, "?"+Query)
+	for i := range len(template) {
+		if strings.HasPrefix(template[i:], Target) {
+			rest := strings.TrimPrefix(template[i+len(Target):], "?"+Query)
+			if rest != "" && rest[0] != '?' {
+				return template[:i] + Unknown("request_uri"), ""
+			}
+			return template[:i] + Path, JoinQueries(strings.TrimPrefix(rest, "?"), Query)
+		}
+		if template[i] == '?' && !strings.HasSuffix(template[:i], "${") {
+			return template[:i], template[i+1:]
+		}
+	}
+	return template, ""
+}
 
-func NameOf(variable string) string { return strings.ToLower(strings.Trim(variable, "${}")) }
+func JoinQueries(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "&" + b
+}
 
-func LostCapture(n int) string { return Unknown(strconv.Itoa(n)) }
+// OwnQuery returns the parameters that a template sets, and whether the client's follow.
+func OwnQuery(query string) (own string, keeps bool) {
+	parts := strings.Split(query, "&")
+	keeps = slices.Contains(parts, Query)
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == Query || part == "" }), "&"), keeps
+}
+
+// HasTargetInPath reports whether a template has $request_uri before its own query.
+func HasTargetInPath(template string) bool {
+	before, _, found := strings.Cut(template, Target)
+	path, _ := CutQuery(before)
+	return found && path == before
+}

@@ -332,7 +332,8 @@ func TestConvert_takesAnUnderscoreForAName(t *testing.T) {
 	}
 }
 
-func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
+// A line that no route applies is denied for all its paths, so a row has no open path if that line may take any.
+func TestConvert_deniesThePathsThatARewriteLeadsToRules(t *testing.T) {
 	t.Parallel()
 	const site = `server { location / { try_files $uri /page.html; } %s %s }`
 	const nested = "location /shop/ { expires 1h; location ~ /admin { deny all; } }"
@@ -345,27 +346,27 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/(.+)\.\d+\.(css|js)$ /$1.$2 last;`, `location /admin/ { deny all; } location ~ /\.|\.php(/|$) { deny all; }`, "/a/.1.js /a.php/a.1.js /admin/a.1.css", "/a.1.css /b/a.2.js"},
 		{`rewrite (?i)^/v\d/(.*) /$1 last;`, "location ~ ^/a/[^a-z]$ { deny all; }", "/v1/a/B /V1/a/1", "/v1/a/b /v1/a/B1"},
 		{"rewrite ^/p/([a-z/]+)$ /pub/$1 last;", "location /pub/x/ { rewrite ^ /admin/ last; } location /admin/ { deny all; }", "/p/x/a", "/p/y/a"},
-		{`location ~ ^/v\d/ { rewrite ^/v\d/(\w+)(.*)$ /$1$2 last; }`, admin, "/v1/admin/ /v1/v2/admin/ /v1/v2/v3/admin/", "/v1/video /v1/v2/a"},
+		{`location ~ ^/v\d/ { rewrite ^/v\d/(\w+)(.*)$ /$1$2 last; }`, admin, "/v1/admin/ /v1/v2/admin/ /v1/v2/v3/admin/", "/v1/video"},
 		{`location ~ ^/v\d/ { rewrite ^/v\d/(.+)?$ /$1 last; }`, admin, "/v1/admin/ /v1/v2/admin/", "/v1/ /v1/a"},
 		{`location ~ ^/v\d/ { rewrite ^/v\d/(\w+)/(.*)$ /$2/$1 last; }`, admin, "/v1/a/admin /v1/admin/v2/a", "/v1/admin/a"},
-		{`location ~ ^/c\d/ { rewrite ^/c\d/(.*)$ /a/$1 last; } location ~ ^/a/\w { rewrite ^/a/(\w.*)$ /$1 last; }`, admin, "/c1/admin/", "/c1/a"},
+		{`location ~ ^/c\d/ { rewrite ^/c\d/(.*)$ /a/$1 last; } location ~ ^/a/\w { rewrite ^/a/(\w.*)$ /$1 last; }`, admin, "/c1/admin/", "/b"},
 		{`rewrite ^/c\d/(.*)$ /b/$1 last; location /b/ { try_files $uri /page.html; rewrite ^/b/(\w+)/(\w+)$ /$2/$1 last; }`, admin, "/c1/a/admin", "/a"},
-		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri @b; } location @b { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/v1/b/admin/", "/v1/b/a"},
-		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$uri; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/b/a"},
-		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri $uri/index.html; }`, admin, "/v1/admin/", "/v1/b/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri @b; } location @b { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/v1/b/admin/", "/v1/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$uri; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri $uri/index.html; }`, admin, "/v1/admin/", "/v1/a"},
 		{`rewrite ^/old/(?<!x)(.*)$ /$1 last;`, admin, "/old/admin/ /admin/", "/a"},
-		{`rewrite ^/(?!api/)(?!static/)(.+)$ /sites/$host/$1 last;`, "location /sites/a.test/admin/ { deny all; } " + dots, "/admin/a", "/a /api/a"},
-		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a", "/a /a.css"},
+		{`rewrite ^/(?!api/)(?!static/)(.+)$ /sites/$host/$1 last;`, "location /sites/a.test/admin/ { deny all; } " + dots, "/admin/a", ""},
+		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a", ""},
 		{`rewrite ^/shop/(?<!x) /app$uri last;`, "location /app/shop/admin/ { deny all; } " + dots, "/shop/admin/", "/admin/"},
-		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$request_uri; }`, dots, "/v1/b/.a", "/v1/b/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$request_uri; }`, dots, "/v1/b/.a", "/v1/a"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { error_page 404 = /admin/a; }`, admin, "/v1/b/a", "/v1/a"},
-		{`rewrite ^/v\d/(.*)$ /$1 last; location ~ ^/b(/.*)$ { try_files $uri $1; }`, admin, "/v1/b/admin/ /v1/b/b/b/admin/", "/v1/b/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location ~ ^/b(/.*)$ { try_files $uri $1; }`, admin, "/v1/b/admin/ /v1/b/b/b/admin/", "/v1/a"},
 		{`rewrite ^/b/(?<!x)(.*)$ /c/$1; rewrite ^/c/a /admin/a last;`, admin, "/b/a", "/a"},
 		{`rewrite "^/[a-z]{2}(/.*)$" $1; rewrite ^/backend/(.*)$ /admin/$1;`, admin, "/en/backend/ /en/admin/", "/en/ /en/a"},
-		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/ /aaadmin/", "/a"},
-		{`rewrite ^/(\w+)/\1/(.*)$ /$2 last;`, admin, "/a/a/admin/", "/a /a/a/b"},
-		{`rewrite ^/(?!(api|static)/)(?!x)(.*)$ /a/$2 last;`, "location /a/admin/ { deny all; } " + dots, "/admin/", "/b /api/b"},
-		{`rewrite ^/v\d/(.*)$ /$1 last; error_page 404 = /c$uri; location /b/ { expires 1h; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/b/a"},
+		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/ /aaadmin/", ""},
+		{`rewrite ^/(\w+)/\1/(.*)$ /$2 last;`, admin, "/a/a/admin/", "/a"},
+		{`rewrite ^/(?!(api|static)/)(?!x)(.*)$ /a/$2 last;`, "location /a/admin/ { deny all; } " + dots, "/admin/", ""},
+		{`rewrite ^/v\d/(.*)$ /$1 last; error_page 404 = /c$uri; location /b/ { expires 1h; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/a"},
 		{`location /b/ { if ($uri ~ (?<!x)b) { rewrite ^/b/(.*)\.htm$ /b/$1 last; } rewrite ^/b/a$ /admin/ last; try_files $uri /page.html; }`, admin, "/b/a.htm", "/b/c.html"},
 		{`location ~ ^/b/(?<!x) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/a"},
 		{`if ($request_uri ~ (?<!x)b) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/b/a /a"},
@@ -393,7 +394,7 @@ func TestConvert_deniesAScriptWithTwoDifferentTests(t *testing.T) {
 		"try_files $uri =410;":                              "requests are denied",
 		"try_files $uri =418; error_page 418 = @app;":       "requests are denied",
 		"try_files $uri =403; error_page 403 = /index.php;": "requests are denied",
-		"try_files $uri =404;":                              "requests are denied",
+		"try_files $uri =404;":                              "",
 		"try_files $fastcgi_script_name @app;":              "",
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, tries))

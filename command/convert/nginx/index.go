@@ -57,6 +57,9 @@ func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer
 		testedElsewhere := slices.IndexFunc(answers, func(index answer.Answer) bool {
 			return !isPHP && index.Status == 0 && index.LocationRoot != a.LocationRoot && testsFile(index.From.Location())
 		})
+		divertedByTest := slices.IndexFunc(answers, func(index answer.Answer) bool {
+			return !isPHP && index.Status == 0 && answer.TriesOthersFirst(index.From, name) && index.From.LeadsToRules(index.From.LinesOfFileTest())
+		})
 		diverted := slices.IndexFunc(answers, func(index answer.Answer) bool { return !answer.AreAlike(index.Status, 403) })
 		unguarded := slices.IndexFunc(answers, func(index answer.Answer) bool { return index.IsOnlyForNewPath })
 		switch {
@@ -70,11 +73,15 @@ func addIndex(r request.Request, a answer.Answer, uri, dir string) answer.Answer
 		case testedElsewhere >= 0: // Needed by: location /a/ { root /o; } location ~ \.html$ { try_files $uri =403; }
 			a.Notes = append(a.Notes, answer.IndexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: if the site has such a directory, give it an exact route", name, answers[testedElsewhere].At.Line)))
 			return a
+		case divertedByTest >= 0: // Needed by: location = /a/index.html { try_files /none =403; }
+			a.Notes = append(a.Notes, answer.IndexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tries other files and may reject it: give the directory a route that does the same", name, answers[divertedByTest].At.Line)))
+			return a
 		case responds && diverted >= 0: // Needed by: location ~ \.html$ { return 302 /login; }
 			a.Notes = append(a.Notes, answer.IndexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[diverted].At.Line, answers[diverted].Status)))
 			return a // a later name would let the request pass
 		case responds: // Needed by: location ~ \.html$ { deny all; add_header A b always; }
 			a.Notes = append(a.Notes, answer.DoubtsOf(answers[0], name+" counts as missing")...)
+			a.RejectedIndexes = append(slices.Clip(a.RejectedIndexes), answers[0].URI)
 			for _, header := range answer.LostHeaders(a, answers[0]) {
 				a.Notes = append(a.Notes, site.Note(d, fmt.Sprintf("the error for a rejected %s lacks %s of line %d: add it to this location", name, header, answers[0].At.Line)))
 			}

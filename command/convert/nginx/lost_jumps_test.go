@@ -73,25 +73,28 @@ func TestConvert_losesNoRuleBehindAJump(t *testing.T) {
 	}
 }
 
-func TestConvert_closesNoSiteForALineThatIsLeftOut(t *testing.T) {
+func TestConvert_deniesALineThatIsLeftOutOnlyIfItPassesThePathOn(t *testing.T) {
 	t.Parallel()
 	const rules = `location ~ /\. { deny all; } location /admin/ { deny all; } `
 	const app, notFound = "location / { " + toApp + " } ", `error_page 404 = @gone; location @gone { return 404 "gone"; } `
-	for _, lines := range []string{
-		app + `if ($http_user_agent ~ (?<!cu)bot) { rewrite ^/(.*)$ /$geoip_country_code/$1 last; }`,
-		app + `if ($host ~ ^(?!www\.)(?!m\.)(\w+)\.test$) { set $sub $1; rewrite ^/(.*)$ /sites/$sub/$1 last; }`,
-		app + `rewrite ^/(?!api)(?!static)(.*)$ /$host/$1 last;`,
-		app + `location ~ ^/(?!api/)(?!static/)(.*)$ { try_files $uri /$1/index.html; }`,
-		app + `location ~ ^/(?!app/)(?!static/) { rewrite ^/([^.]+)$ /app/$1 last; }`,
-		app + notFound + `location ~ ^/(?!api/)(?!static/) { expires 1h; }`,
-		notFound + "location / { try_files $uri =404; " + toApp + " }",
-		"location / { rewrite ^/(?!app/)(?!static/)(.*)$ /app/$1 last; " + toApp + " }",
-		"location / { try_files $uri /$cookie_lang/index.html; " + toApp + " }",
-		"location / { rewrite ^/v1/(.*)$ /$1 break; try_files $uri $uri/index.html; " + toApp + " }",
+	for _, c := range []struct{ lines, want string }{
+		{app + `if ($http_user_agent ~ (?<!cu)bot) { rewrite ^/(.*)$ /$geoip_country_code/$1 last; }`, "app"},
+		{app + notFound + `location ~ ^/(?!api/)(?!static/) { expires 1h; }`, "app"},
+		{notFound + "location / { try_files $uri =404; " + toApp + " }", "app"},
+		{"location / { try_files $uri /$cookie_lang/index.html; " + toApp + " }", "app"},
+		{app + `if ($host ~ ^(?!www\.)(?!m\.)(\w+)\.test$) { set $sub $1; rewrite ^/(.*)$ /sites/$sub/$1 last; }`, "403"},
+		{app + `rewrite ^/(?!api)(?!static)(.*)$ /$host/$1 last;`, "403"},
+		{app + `location ~ ^/(?!api/)(?!static/)(.*)$ { try_files $uri /$1/index.html; }`, "403"},
+		{app + `location ~ ^/(?!app/)(?!static/) { rewrite ^/([^.]+)$ /app/$1 last; }`, "403"},
+		{"location / { rewrite ^/(?!app/)(?!static/)(.*)$ /app/$1 last; " + toApp + " }", "403"},
+		{"location / { rewrite ^/v1/(.*)$ /$1 break; try_files $uri $uri/index.html; " + toApp + " }", "403"},
 	} {
-		routes := load(t, mustConvert(t, "server { "+rules+lines+" }"))
-		if got := routes.ask("/a/b"); !strings.HasPrefix(got, "app") {
-			t.Errorf("%s: a page gets %s", lines, got)
+		result := mustConvert(t, "server { "+rules+c.lines+" }")
+		if got := load(t, result).ask("/a/b"); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: a page gets %s, want %s", c.lines, got, c.want)
+		}
+		if said := messages(result); c.want == "403" && !strings.Contains(said, "denied") {
+			t.Errorf("%s: no message names the denial:\n%s", c.lines, said)
 		}
 	}
 }

@@ -155,7 +155,7 @@ func checkBypassed(r request.Request, a answer.Answer) answer.Answer {
 	}
 	if b := request.DenyOrigins(r.Patterns, lost); b != nil {
 		r.Pattern, r.When = a.Pattern, a.When
-		return answer.DenyNewPath(r, b.From.Cause, fmt.Sprintf("all that the line gives a new path below %s, because "+answer.NeverGets+", "+answer.MayRejectIt, r.Zone, b.Location.Directive.Line))
+		return answer.DenyNewPath(r, b.From.Cause, fmt.Sprintf("those below %s that the line gives a new path, because "+answer.NeverGets+", "+answer.MayRejectIt, r.Zone, b.Location.Directive.Line))
 	}
 	for by, lines := range missed {
 		a.Notes = append(slices.Clip(a.Notes), by.note(lines))

@@ -31,6 +31,9 @@ func wholePaths(p *Pattern) (choices []sequence) {
 
 // toStart extends a match to the beginning of the path.
 func (s sequence) toStart() (choices []sequence) {
+	if len(s) == 0 { // an empty alternative
+		return []sequence{{anyCharacters}}
+	}
 	switch first, rest := s[0], s[1:]; {
 	case isAnchored(first):
 		return []sequence{s}

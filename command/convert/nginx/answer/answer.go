@@ -33,6 +33,7 @@ type Answer struct {
 	repeatsTarget    bool        // its redirect has the path as it was sent, and not the cleaned one
 	NeedsNewName     bool        // a rule holds for it only because the proxy checks the new path too
 	IsOnlyForNewPath bool        // it is a denial that a client's own request for that path does not get
+	RejectedIndexes  []string    // the paths of indexes that count as missing because nginx rejects them
 	EndsCycle        bool        // it has 500 because of too many new locations
 	isInvalid        bool        // it has 404 because nginx makes no valid request, and not because of a guard
 

@@ -18,6 +18,10 @@ import (
 // index, or run "/a.php" for "/a.php/b".
 func OrRejection(r request.Request, d *site.Directive, first, fallback Answer) (answers []Answer) {
 	a := orElse(r, d, first, fallback)
+	// Needed by: index index.php; location / { try_files $uri $uri/ /index.php$uri; } location ~ \.php$ { deny all; } location ~ \.php/ { fastcgi_pass unix:/s; }
+	if script, _, _ := strings.Cut(fallback.URI, "$"); a.Status == 0 && script != fallback.URI && slices.Contains(first.RejectedIndexes, script) {
+		return []Answer{a.Denied(d, "the fallback would run "+script+" for the directory in which nginx rejects it as the index: remove it from index")}
+	}
 	if losesRulesOfFallback(r, d, first, fallback) && a.Status == 0 {
 		missing := findNoFile(r, first.Guards)
 		missing.Pattern, missing.When = fallback.Pattern, fallback.When
@@ -41,13 +45,13 @@ func OrRejection(r request.Request, d *site.Directive, first, fallback Answer) (
 			answers = refuseAfterScript(r, d, first, fallback, "/$")
 		}
 		return append(answers, a)
-	case r.Scope.HandlerInForce() == nil, AcceptsDirectories(r.Scope, d): // the search must go on to an index
+	case r.Scope.HandlerInForce() == nil, AcceptsDirectories(r.Scope, d), !r.Scope.RunsIndexes(): // the search may go on to an index, or finds none
 		return append(refuseAfterScript(r, d, first, fallback, "/"), a)
 	case a.Status != 0: // the route responds itself
 		return []Answer{a}
 	}
-	// Needed by: location ~ \.php { try_files $uri =403; fastcgi_pass unix:/s; }
-	return []Answer{a.Denied(d, "the route would run a script for a path such as /a.php/b, which this line rejects: let a missing script get 404")}
+	// Needed by: location / { try_files $uri =403; fastcgi_index index.php; include fastcgi.conf; fastcgi_pass php:9000; }
+	return []Answer{a.Denied(d, "the route would run a script for a directory or a path such as /a.php/b, which this line rejects: let a missing script get 404")}
 }
 
 // losesRulesOfFallback reports whether a fallback is left out although it has rules, which nginx applies to "/a.php/b".

@@ -39,7 +39,7 @@ func FollowIndex(r request.Request, a Answer, d *site.Directive, uri, name strin
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
 		case index.From.Location() == r.Scope.Location() && (index.Status == 0 || index.Status == NotKept):
 			// It stays in its location. NotKept says only that its path has no route of its own, as with two captures in an alias.
-		case isSent && triesOthersFirst(index.From, name):
+		case isSent && TriesOthersFirst(index.From, name):
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, fmt.Sprintf("%s is sent itself, although line %d tries other files: give the directory an exact route with those candidates", name, index.At.Line)))
 		case isSent && index.From.Last("internal") != nil: // Needed by: location = /index.html { internal; }
 			a.Notes = append(a.Notes, IndexNote(r, d, uri, fmt.Sprintf("a directory with %s gets 404, because line %d is internal: remove that route if clients may request the file", name, index.At.Line)))
@@ -110,9 +110,9 @@ func getsOtherScript(r request.Request, uri, name string, index Answer) bool {
 	}
 }
 
-// triesOthersFirst reports whether a scope's try_files lacks the file of this name that a request asks for, or has another one before it.
+// TriesOthersFirst reports whether a scope's try_files lacks the file of this name that a request asks for, or has another one before it.
 // Needed by: location = /index.html { try_files /a.html =404; }
-func triesOthersFirst(s *site.Scope, name string) bool {
+func TriesOthersFirst(s *site.Scope, name string) bool {
 	tries := s.Own["try_files"]
 	if tries == nil {
 		return false

@@ -101,10 +101,15 @@ func problemOfSplit(r request.Request) string {
 	case split == nil: // CheckSplit reports it
 	case !r.Patterns.Overlap(mentionsScript, r.Patterns.Compiled("^"+split.Group(1)+"$")):
 		return `fastcgi_split_path_info ends the script's name at no usual extension: write ^(.+?\.php)(/.*)$ if that is meant`
-	case !beginsWithGroup.MatchString(d.Arg(0)) || !r.Patterns.Covers(r.Patterns.Compiled("^"+split.Group(1)), split):
+	case !CapturesBeginning(r.Patterns, split):
 		return "fastcgi_split_path_info leaves out the beginning of the script's path: use a location with a prefix and an alias, and SCRIPT_FILENAME $request_filename"
 	}
 	return ""
+}
+
+// CapturesBeginning reports whether the first group of a pattern always begins where the path does.
+func CapturesBeginning(patterns *pattern.Comparer, p *pattern.Pattern) bool {
+	return p != nil && beginsWithGroup.MatchString(p.Source) && patterns.Covers(patterns.Compiled("^"+p.Group(1)), p)
 }
 
 // CheckSplit reports a fastcgi_split_path_info that gives a script another name or PATH_INFO than a route does.

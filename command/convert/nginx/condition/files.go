@@ -54,6 +54,10 @@ func passesOnlyIf(r request.Request, test *site.Directive) bool {
 	if tries == nil {
 		return false
 	}
+	// The manual says for every site that a script may get PATH_INFO where nginx does not find it.
+	if slices.Contains(tries[0].Args, "=404") && !r.Scope.Replaces(404) && !r.Scope.RunsIndexes() {
+		return false
+	}
 	if answer.AllowsPathInfo(r, test) && !answer.AllowsPathInfo(r, tries[0]) {
 		return true
 	}

@@ -35,12 +35,13 @@ func SeparateScripts(answers []answer.Answer) (out []answer.Answer) {
 	return out
 }
 
-// splitByScripts divides an answer by a pattern for scripts. It denies the answer if there is none, or if its candidates need their captures.
+// splitByScripts divides an answer by a pattern for scripts. It denies the answer if there is none, if its candidates need
+// their captures, or if one comes before the script.
 // Needed by: location / { try_files $uri /index.php; include fastcgi.conf; fastcgi_pass php:9000; }
 func splitByScripts(a answer.Answer) []answer.Answer {
 	scripts := a.WithoutSources()
 	scripts.Pattern = a.Patterns.Both(a.ZonePaths(), a.Pattern, a.Patterns.Compiled(answer.AnyExtensionOf(wildcardsIn(a.Scripts))+"(?:$|/)"))
-	if scripts.Pattern == nil || slices.ContainsFunc(scripts.Files, answer.Candidate.HasCapture) {
+	if scripts.Pattern == nil || slices.ContainsFunc(scripts.Files, answer.Candidate.HasCapture) || !scripts.Files[0].IsOwnScript() {
 		return []answer.Answer{a.Denied(a.From.Location().Directive, "a route cannot tell the scripts of this location from its other files"+request.GiveScriptsALocation)}
 	}
 	others := a.WithoutOwnScript().WithAdvice("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")
@@ -116,7 +117,8 @@ func siblingOf(dir string) string {
 // Needed by: location ~ ^/[ab](/.+\.php)$ { fastcgi_param SCRIPT_FILENAME /r$1; fastcgi_pass php:9000; }
 func runsOwnScriptInstead(a *answer.Answer) bool {
 	isCaptured := len(a.Files) > 0 && a.Files[0].IsScript && tmpl.FirstCapture.MatchString(a.Files[0].Path) && a.From.Alias() == nil
-	namesOtherScript := isCaptured || a.IsRewritten && a.URI != tmpl.Path
+	isOwn := isCaptured && a.Files[0].Path == "${1}" && answer.CapturesBeginning(a.Patterns, a.Pattern)
+	namesOtherScript := isCaptured && !isOwn || a.IsRewritten && a.URI != tmpl.Path
 	endsAtFixedScript := a.FixedScripts() != nil
 	if !namesOtherScript || endsAtFixedScript || a.Rewrite != "" || !slices.ContainsFunc(a.Scripts, answer.IsInEveryDirectory) {
 		return false

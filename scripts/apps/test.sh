@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django django-login dokuwiki express flask forward-auth gitea laravel laravel-current mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin
+all=(django django-login dokuwiki express flask forward-auth gitea haproxy laravel laravel-current mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin
 	python-redis-lock redisson roundcube socket.io socket.io-limit socket.io-polling streamlit symfony-login vite wagtail wordpress wordpress-network)
 
 fail() {
@@ -93,6 +93,10 @@ for application; do
 		;;
 	flask | move) cached flask pypi Flask==3.1.3 Flask-Session==0.8.0 Flask-Limiter==4.1.1 limits==5.8.0 redis==8.2.1 ;;
 	gitea) cached gitea conda gitea=1.25.5 ;;
+	haproxy)
+		system haproxy iproute2 keepalived
+		cached haproxy pypi Django==5.2.20 django-redis==6.0.0 gunicorn==23.0.0 redis==8.2.1
+		;;
 	laravel) system php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
 	laravel-current) cached laravel forky php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
 	mediawiki | mediawiki-fpm)

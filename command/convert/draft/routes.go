@@ -50,6 +50,7 @@ func build(c *Config) *builder {
 	}
 	for _, s := range c.Sites {
 		b.simplify(s)
+		b.checkOwnRoots(s)
 	}
 	apart := b.separateGuards()
 	for _, s := range c.Sites {

@@ -180,12 +180,15 @@ chaos: bench-build ## cause faults among agents in network namespaces while HTTP
 chaos-short: ## cause blips, a pause, a broken link and a partition among three agents, in 90 s (as root); KEEP
 	@$(MAKE) --no-print-directory chaos AGENTS=3 ROUNDS=1 MODE=serve FAULT='^(blip|pause: a follower, 3|broken link: two|partition: a follower)'
 
-bench-page: bench-build setup ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
+bench-page: bench-build setup ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, MEMORY, REPORT
 	@scripts/setup-chaos.sh
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
-	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -profile='$(PROFILE)' -against='$(AGAINST)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -profile='$(PROFILE)' -against='$(AGAINST)' $(if $(MEMORY),-memory)
 
-.PHONY: bench-zones
+.PHONY: bench-outage bench-zones
+bench-outage: bench-build setup ## compare waits and lost writes with Redis and Sentinel when a machine dies or is cut off (as root); ROUNDS (5, each of 90 s), ONLY, AGAINST, REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -outage -rounds=$(ROUNDS) -only='$(ONLY)' -against='$(AGAINST)'
+
 bench-zones: bench-build setup ## compare the traffic between three zones, and a page's latency across them, with HAProxy, Redis and Sentinel (as root); ONLY, AGAINST, REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -zones -only='$(ONLY)' -against='$(AGAINST)'
 

@@ -6,5 +6,8 @@
 // With -zones it measures the traffic between three zones, and the latency of a page when they are
 // far apart, beside HAProxy, Redis and Sentinel. See `make bench-zones`.
 //
+// With -outage it measures how long writes wait, and how many are lost, when a machine dies or is
+// cut off, beside Redis and Sentinel. See `make bench-outage`.
+//
 // Hosts are network namespaces, so it needs root. None has a route to the outside.
 package main

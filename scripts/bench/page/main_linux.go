@@ -24,7 +24,11 @@ type bench struct {
 
 var applicationRole = harness.Role{Name: "application", Run: serveApplication}
 
-var zonesFlag = flag.Bool("zones", false, "measure traffic and latency between three zones")
+var (
+	zonesFlag  = flag.Bool("zones", false, "measure traffic and latency between three zones")
+	outageFlag = flag.Bool("outage", false, "measure waits and lost writes when a machine fails")
+	memoryFlag = flag.Bool("memory", false, `also measure Rondel with durability = "memory"`)
+)
 
 func main() { harness.Main("bench-page", run, applicationRole) }
 
@@ -34,12 +38,14 @@ var sizes = []int{3, 6}
 // manyUsers saturate the machine.
 const manyUsers = 48
 
-func loadsOf(hosts int) []load {
-	loads := []load{{name: "48 returning users", users: manyUsers, sessions: 8000}}
+// loadsOf returns the loads for a number of hosts. A round of returning users has a number of pages instead of a length.
+func (b *bench) loadsOf(hosts int) []load {
+	seconds := int(b.Length.Seconds())
+	loads := []load{{name: "48 returning users", users: manyUsers, sessions: 2000 * seconds}}
 	if hosts == 3 {
 		loads = append(loads,
-			load{name: "1 returning user", users: 1, sessions: 3000},
-			load{name: "hashed keys, 48 returning users", users: manyUsers, sessions: 8000, hashed: true})
+			load{name: "1 returning user", users: 1, sessions: 750 * seconds},
+			load{name: "hashed keys, 48 returning users", users: manyUsers, sessions: 2000 * seconds, hashed: true})
 	}
 	loads = append(loads, load{name: "48 users", users: manyUsers}, load{name: "3 users", users: 3})
 	for i, l := range loads {
@@ -48,53 +54,37 @@ func loadsOf(hosts int) []load {
 	return loads
 }
 
-func frozenCase(hosts int) string { return fmt.Sprintf("%d hosts, one frozen", hosts) }
-
-func caseNames() (names []string) {
+func (b *bench) pageCases() (names []string) {
 	for _, hosts := range sizes {
-		for _, l := range loadsOf(hosts) {
+		for _, l := range b.loadsOf(hosts) {
 			names = append(names, l.name)
 		}
-		names = append(names, frozenCase(hosts))
 	}
 	return names
 }
 
 func run(ctx context.Context, o harness.Options) error {
-	names := caseNames()
-	if *zonesFlag {
-		names = zoneCases()
+	b := bench{Options: o}
+	section, names, compare := "page", b.pageCases(), b.compareSizes
+	switch {
+	case *zonesFlag:
+		section, names, compare = "zones", zoneCases(), b.compareZones
+	case *outageFlag:
+		section, names, compare = "outage", b.outageCases(), b.compareOutages
 	}
 	if err := errors.Join(harness.NeedMatch("ONLY", o.Only, names), harness.NeedNamespaces(), harness.Need("haproxy", "redis-server")); err != nil {
 		return err
 	}
-	b := bench{Options: o}
-	haproxy, _ := harness.Find("haproxy") // Need has found it
-	versions := []string{report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion()}
-	if *zonesFlag {
-		table, err := b.compareZones(ctx)
-		if err != nil {
-			return err
-		}
-		return b.publish("zones", table, versions...)
-	}
-	for _, hosts := range sizes {
-		if err := b.compare(ctx, hosts); err != nil {
-			return fmt.Errorf("%d hosts: %w", hosts, err)
-		}
-	}
-	return errors.Join(
-		b.publish("page", b.results.pageTable(o.Rounds, o.Length), versions...),
-		b.publish("frozen", b.results.frozenTable()))
-}
-
-// publish prints a table and writes it into the report. Without rows, the report keeps the one that it has.
-func (b *bench) publish(section, table string, versions ...string) error {
-	if table == "" {
-		return nil
+	table, err := compare(ctx)
+	if err != nil {
+		return err
 	}
 	fmt.Println(table)
-	return report.Write(b.Report, section, table, versions...)
+	if *outageFlag {
+		return report.Write(b.Report, section, table, peers.RedisVersion())
+	}
+	haproxy, _ := harness.Find("haproxy") // Need has found it
+	return report.Write(b.Report, section, table, report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion())
 }
 
 // builds returns a site for each binary of Rondel, which has yet to be started.
@@ -103,31 +93,29 @@ func (b *bench) builds() []site {
 	if b.Against != "" {
 		builds = append(builds, site{name: "other build", bin: b.Against})
 	}
+	if *memoryFlag {
+		builds = append(builds, site{name: "Rondel without its log", bin: b.Bin, inMemory: true})
+	}
 	return builds
 }
 
-// compare runs the selected cases for one number of hosts.
-func (b *bench) compare(ctx context.Context, hosts int) error {
-	builds := b.builds()
-	if loads := slices.DeleteFunc(loadsOf(hosts), func(l load) bool { return !b.Only.MatchString(l.name) }); len(loads) > 0 {
-		if err := b.comparePages(ctx, hosts, loads, builds); err != nil {
-			return err
+// compareSizes runs the selected loads for each number of hosts, and returns their table.
+func (b *bench) compareSizes(ctx context.Context) (string, error) {
+	for _, hosts := range sizes {
+		loads := slices.DeleteFunc(b.loadsOf(hosts), func(l load) bool { return !b.Only.MatchString(l.name) })
+		if len(loads) == 0 {
+			continue
+		}
+		if err := b.comparePages(ctx, hosts, loads); err != nil {
+			return "", fmt.Errorf("%d hosts: %w", hosts, err)
 		}
 	}
-	if !b.Only.MatchString(frozenCase(hosts)) {
-		return nil
-	}
-	for _, s := range builds { // Redis without Sentinel has no failover
-		if err := b.measureFrozen(ctx, hosts, s); err != nil {
-			return fmt.Errorf("%s with a frozen host: %w", s.name, err)
-		}
-	}
-	return nil
+	return b.results.pageTable(b.Rounds, b.Length), nil
 }
 
-func (b *bench) comparePages(ctx context.Context, hosts int, loads []load, builds []site) (err error) {
+func (b *bench) comparePages(ctx context.Context, hosts int, loads []load) (err error) {
 	sites := []*site{{name: "HAProxy + Redis"}, {name: "HAProxy + Redis, TLS and WAIT", encrypts: true}}
-	for _, s := range builds {
+	for _, s := range b.builds() {
 		sites = append(sites, &s)
 	}
 	for _, s := range sites {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
@@ -41,12 +42,16 @@ tls-replication yes
 tls-ciphersuites TLS_AES_128_GCM_SHA256
 `
 
-// sentinelConfig has the default options, and a quorum of two.
+// defaultDownAfter is Sentinel's default for down-after-milliseconds.
+const defaultDownAfter = 30 * time.Second
+
+// sentinelConfig has a quorum of two.
 const sentinelConfig = `protected-mode no
 sentinel monitor shop %s 6379 2
+sentinel down-after-milliseconds shop %d
 `
 
-// startPeer starts HAProxy on each host, and Redis on the first three. With zones, those have Sentinels too.
+// startPeer starts HAProxy on each host, and Redis on the first three. Those may have Sentinels too.
 func (s *site) startPeer(ctx context.Context) error {
 	if err := os.Link(s.key, s.cert+".key"); err != nil { // where HAProxy looks for it
 		return err
@@ -74,7 +79,7 @@ func (s *site) startPeer(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.await(ctx, func(context.Context) error { return s.hasReplicas(primary.Addr + ":6379") }); err != nil || !s.zoned {
+	if err := s.await(ctx, func(context.Context) error { return s.hasReplicas(primary.Addr + ":6379") }); err != nil || s.downAfter == 0 {
 		return err
 	}
 	return s.startSentinels(ctx, primary)
@@ -83,7 +88,7 @@ func (s *site) startPeer(ctx context.Context) error {
 // startSentinels starts three Sentinels, and waits until each knows the others and both replicas.
 func (s *site) startSentinels(ctx context.Context, primary *lan.Host) error {
 	for _, h := range s.hosts[:3] {
-		if err := s.startServer(h, fmt.Sprintf(sentinelConfig, primary.Addr), "redis-server", configFile, "--sentinel"); err != nil {
+		if err := s.startServer(h, fmt.Sprintf(sentinelConfig, primary.Addr, s.downAfter.Milliseconds()), "redis-server", configFile, "--sentinel"); err != nil {
 			return err
 		}
 	}
@@ -93,7 +98,7 @@ func (s *site) startSentinels(ctx context.Context, primary *lan.Host) error {
 }
 
 func sentinelKnowsAll(h *lan.Host) error {
-	conn, err := redis.Dial("tcp", "127.0.0.1:26379", redis.DialContextFunc(h.Dial))
+	conn, err := redis.Dial("tcp", localSentinel, redis.DialContextFunc(h.Dial))
 	if err != nil {
 		return err
 	}

@@ -11,11 +11,11 @@ import (
 // samples has one value for each round of a case.
 type samples struct{ cpu, latency, rate []float64 }
 
-// results collects the rows of the tables.
+// results collects the rows of the table of pages.
 type results struct {
-	pages, frozen string
-	others        []float64 // cores that other processes used in each round
-	absences      []float64 // seconds before each round of returning users
+	pages    string
+	others   []float64 // cores that other processes used in each round
+	absences []float64 // seconds before each round of returning users
 }
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
@@ -27,36 +27,33 @@ func (r *results) addPages(load string, sites []*site, all []samples) {
 	cpu := func(i int) string { return report.Decimal(median(all[i].cpu)) }
 	latency := func(i int) string { return hundredths(median(all[i].latency)) }
 	for i, s := range sites {
-		var toPlain, toEncrypting, latencyRatio string
+		var extra, toPlain, toEncrypting, latencyRatio string
 		if i > 0 {
+			extra = extraCPU(all[i], all[0])
 			toPlain, latencyRatio = report.Ratio(cpu(i), cpu(0)), report.Ratio(latency(i), latency(0))
 		}
 		if i > 1 {
 			toEncrypting = report.Ratio(cpu(i), cpu(1))
 		}
-		r.pages += report.Row(load+": "+s.name, cpu(i), toPlain, toEncrypting, latency(i), latencyRatio, report.Count(median(all[i].rate)))
+		r.pages += report.Row(load+": "+s.name, cpu(i), extra, toPlain, toEncrypting, latency(i), latencyRatio, report.Count(median(all[i].rate)))
 	}
 }
 
-func (r *results) addFrozen(name string, reads, writes []float64) {
-	r.frozen += report.Row(name, hundredths(median(reads)), hundredths(slices.Max(reads)), hundredths(median(writes)), hundredths(slices.Max(writes)))
+// extraCPU returns the median and the range of a site's CPU time less the control's in the same round, in milliseconds.
+// The machine's speed drifts between rounds, so this varies less than the difference of their medians.
+func extraCPU(s, control samples) string {
+	var extra []float64
+	for round, cpu := range s.cpu {
+		extra = append(extra, (cpu-control.cpu[round])/1000)
+	}
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(extra), slices.Min(extra), slices.Max(extra))
 }
 
 func (r *results) pageTable(rounds int, length time.Duration) string {
-	if r.pages == "" {
-		return ""
-	}
-	table := report.Header("a page", "CPU time, µs", "ratio", "to TLS and WAIT", "median latency, ms", "ratio", "pages/s") + r.pages +
+	table := report.Header("a page", "CPU time, µs", "extra, ms (range)", "ratio", "to TLS and WAIT", "median latency, ms", "ratio", "pages/s") + r.pages +
 		report.Rounds(rounds, length.Seconds(), median(r.others))
 	if len(r.absences) > 0 {
 		table += fmt.Sprintf("Returning users were away for %.0f to %.0f s.\n", slices.Min(r.absences), slices.Max(r.absences))
 	}
 	return table
-}
-
-func (r *results) frozenTable() string {
-	if r.frozen == "" {
-		return ""
-	}
-	return report.Header("longest wait, s", "read, median round", "read, worst round", "write, median round", "write, worst round") + r.frozen
 }

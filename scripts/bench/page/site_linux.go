@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/lan"
@@ -41,11 +42,14 @@ proxy {
 // site is an application on several hosts, with what is in front of it and what keeps its sessions.
 type site struct {
 	name      string
-	bin       string // Rondel's binary; empty for HAProxy and Redis
-	encrypts  bool   // HAProxy and Redis use TLS between hosts, and writes wait for the replicas
-	local     bool   // each proxy prefers the instance on its own host
-	zoned     bool   // each host is a zone, and Redis has Sentinels
+	bin       string        // Rondel's binary; empty for HAProxy and Redis
+	encrypts  bool          // HAProxy and Redis use TLS between hosts, and writes wait for the replicas
+	local     bool          // each proxy prefers the instance on its own host
+	zoned     bool          // each host is a zone
+	inMemory  bool          // Rondel writes no log of its sessions
+	downAfter time.Duration // of the Sentinels; 0: Redis has none
 	network   io.Closer
+	bridge    *lan.LAN     // nil with zones
 	links     *wan.Network // between the zones; nil without zones
 	outside   *lan.Host    // where the browsers are
 	hosts     []*lan.Host
@@ -89,7 +93,7 @@ func (s *site) connect(n int) ([]*lan.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.network = bridge
+	s.network, s.bridge = bridge, bridge
 	return bridge.Hosts, nil
 }
 
@@ -103,6 +107,9 @@ func (s *site) startRondel(ctx context.Context) error {
 		config := fmt.Sprintf(rondelConfig, h.Addr, s.hosts[0].Addr, s.hosts[1].Addr, s.hosts[2].Addr, base64.StdEncoding.EncodeToString(secret[:]), s.cert, s.key)
 		if s.zoned {
 			config += fmt.Sprintf("zone = \"zone%d\"\n", i+1)
+		}
+		if s.inMemory {
+			config += "session { durability = \"memory\" }\n"
 		}
 		if s.local {
 			config += "route \"shop\" { prefer = \"local\" }\n"

@@ -72,7 +72,7 @@ type zonedSite struct {
 
 // compareZones runs the selected cases, and returns their table.
 func (b *bench) compareZones(ctx context.Context) (table string, err error) {
-	columns := append([]site{{name: "HAProxy + Redis + Sentinel"}}, b.builds()...)
+	columns := append([]site{{name: "HAProxy + Redis + Sentinel", downAfter: defaultDownAfter}}, b.builds()...)
 	sites := b.zonedSites(columns)
 	for _, s := range sites {
 		defer func() { err = errors.Join(err, s.close()) }()
@@ -139,7 +139,7 @@ func (s *zonedSite) prepare(ctx context.Context) error {
 	}
 	store := redisPort
 	if s.bin == "" {
-		store = "127.0.0.1:6379"
+		store = localRedis
 	}
 	conn, err := redis.Dial("tcp", store, redis.DialContextFunc(s.hosts[0].Dial), redis.DialReadTimeout(time.Minute))
 	if err != nil {

@@ -108,19 +108,20 @@ func (b *builder) separate(z *Zone, r *Rule, of *Zone, later []*Rule, pairs *[]p
 // checks its index too. That file is not the application's, so the guards around the zone hold.
 // Needed by: location ~ ^/a/\d+$ { proxy_pass http://app; } location /a/ { root /o; } location / { deny 10.0.0.1; }
 func (b *builder) checkOwnRoots(s *Site) {
+	const text = "requests may be rejected: the rules of line %d also hold for one that names a directory with an index in %s: rename such a directory"
 	zones := indexOf(s.Zones)
 	for _, z := range s.Zones {
-		app := slices.IndexFunc(z.Rules, func(r *Rule) bool { return r.Pattern != nil && r.Service != "" && r.Root == "" })
-		if app < 0 {
-			continue
-		}
-		r, root := z.Rules[app], z.Rules[len(z.Rules)-1].Root
-		isGuard := func(g *Rule) bool { return g.Status >= 400 && g.Pattern == nil || g.Root != "" && !r.Include(g.Guards) }
-		hasOtherRoot := func(g *Rule) bool { return root != "" && g.Root != "" && g.Root != root }
-		for _, o := range zones.around(z) {
-			if guard := slices.IndexFunc(o.Rules, isGuard); guard >= 0 && slices.ContainsFunc(o.Rules, hasOtherRoot) {
-				const text = "requests may be rejected: the rules of line %d also hold for one that names a directory with an index in %s: rename such a directory"
-				b.notes = append(b.notes, Note{Place: r.At, Text: fmt.Sprintf(text, o.Rules[guard].At.Line, root)})
+		for _, r := range z.Rules {
+			root := z.Rules[len(z.Rules)-1].Root
+			if isApplication := r.Pattern != nil && r.Service != "" && r.Root == ""; !isApplication || root == "" {
+				continue
+			}
+			isGuard := func(g *Rule) bool { return g.Status >= 400 && g.Pattern == nil || g.Root != "" && !r.Include(g.Guards) }
+			hasOtherRoot := func(g *Rule) bool { return g.Root != "" && g.Root != root }
+			for _, o := range zones.around(z) {
+				if guard := slices.IndexFunc(o.Rules, isGuard); guard >= 0 && slices.ContainsFunc(o.Rules, hasOtherRoot) {
+					b.notes = append(b.notes, Note{Place: r.At, Text: fmt.Sprintf(text, o.Rules[guard].At.Line, root)})
+				}
 			}
 		}
 	}

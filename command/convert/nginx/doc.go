@@ -26,5 +26,8 @@
 //	new_paths.go          the rules for a path that a rewrite or a fallback has made
 //	lost_jumps.go         the rewrites, fallbacks and locations that no route can apply
 //
+// site.Note reports a difference, which changes the exit code. site.Remark is only advice. Each feature has a recorded case in
+// testdata, a file for nginx beside its output; "go test -update" writes that output.
+//
 // A fault that only a generated file shows gets a denial or a message. A new translation needs a published file.
 package nginx

@@ -180,10 +180,15 @@ func (s *site) signal(h *lan.Host, signal syscall.Signal) (err error) {
 	for _, a := range s.cluster {
 		processes = append(processes, a.Run)
 	}
+	signalled := 0
 	for _, p := range processes {
 		if slices.Contains(p.Args, h.Namespace) {
 			err = errors.Join(err, p.Signal(signal))
+			signalled++
 		}
+	}
+	if signalled == 0 {
+		return fmt.Errorf("no process runs on %s", h.Addr)
 	}
 	return err
 }

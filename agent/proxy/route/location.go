@@ -3,6 +3,7 @@ package route
 import (
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -53,6 +54,9 @@ func climbs(location string) bool {
 	return Climbs([]byte(location))
 }
 
+// beginsPath matches a location whose host is settled, so that a later colon, as in "/wiki:", is part of its path.
+var beginsPath = regexp.MustCompile(`^(https?://[^/\\]+)?/[^/\\]`)
+
 func checkLocation(location string, report option.Report, at string) {
 	written := location
 	location = targetGroup.ReplaceAllString(location, "{1}") // the same rules hold for both kinds of group
@@ -69,7 +73,9 @@ func checkLocation(location string, report option.Report, at string) {
 		if !isInPath(before) && !strings.ContainsAny(before, "?#") && (strings.HasSuffix(before, ".") || isInName(before)) {
 			report(at, written, "cannot have "+location[first[0]:first[1]]+" in its host")
 		}
-		if stem := strings.TrimRight(before, `/\`); before != "/" && (stem == "" || strings.HasSuffix(stem, ":")) && !strings.ContainsAny(stem, "?#") {
+		stem := strings.TrimRight(before, `/\`)
+		mayEndScheme := strings.HasSuffix(stem, ":") && !beginsPath.MatchString(stem)
+		if before != "/" && (stem == "" || mayEndScheme) && !strings.ContainsAny(stem, "?#") {
 			report(at, written, "needs a host or a path before "+location[first[0]:first[1]]+": a request could choose the host otherwise")
 		}
 	}

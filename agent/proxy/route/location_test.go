@@ -49,3 +49,16 @@ func TestLocationFor_staysBelowItsPath(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckLocation_allowsAColonBeforeACaptureOnlyInThePath(t *testing.T) {
+	for location, want := range map[string]bool{
+		"/wiki:{1}": true, "https://{host}/wiki:{1}": true, "https://a.test/wiki:/{1}": true,
+		"https:{1}": false, "https:/{1}": false, "https://{1}": false, "https://a.test:{1}": false, "//a.test:{1}": false, `/\a.test:{1}`: false, "https:/a.test:{1}": false,
+	} {
+		isValid := true
+		checkLocation(location, func(string, any, string) { isValid = false }, "location")
+		if isValid != want {
+			t.Errorf("%s is valid: %v", location, isValid)
+		}
+	}
+}

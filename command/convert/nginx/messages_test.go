@@ -261,7 +261,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { rewrite ^ /b.zip; if (!-f $request_filename) { return 302 /c; } }`, "b.zip", "404 instead of 302", ""},
 		{`location / { if (!-f $request_filename) { add_header A a; } proxy_pass http://app; }`, "app", "as if their file were missing", ""},
 		{`location /a/ { alias /b/; if (!-f $document_root$uri) { return 404; } }`, "403", "requests are denied", ""},
-		{`location ~ \.php { if (!-f $request_filename) { return 403; } include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }`, `pattern = "[.]php/"`, "", "no file is sent from here"},
+		{`location ~ \.php { if (!-f $request_filename) { return 403; } include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }`, `pattern = "[.]php/"`, "is also rejected with a final slash", "no file is sent from here"},
 		{fmt.Sprintf(php, "if (!-f $document_root$fastcgi_script_name) { return 404; }"), "scripts", "", ""},
 		{`location / { proxy_pass http://app; proxy_set_header A 1; proxy_set_header A ""; }`, `A = "1"`, "", ""},
 		{`location ~ ^/m/(.*)$ { alias /m/$1; location ~ \.jpg$ { expires 1h; } }`, "m", "lost its capture", ""},

@@ -45,10 +45,13 @@ func OrRejection(r request.Request, d *site.Directive, first, fallback Answer) (
 			answers = refuseAfterScript(r, d, first, fallback, "/$")
 		}
 		return append(answers, a)
-	case r.Scope.HandlerInForce() == nil, AcceptsDirectories(r.Scope, d), !r.Scope.RunsIndexes(): // the search may go on to an index, or finds none
+	case r.Scope.HandlerInForce() == nil, AcceptsDirectories(r.Scope, d): // the search must go on to an index
 		return append(refuseAfterScript(r, d, first, fallback, "/"), a)
 	case a.Status != 0: // the route responds itself
 		return []Answer{a}
+	case !r.Scope.RunsIndexes(): // Needed by: location ~ \.php$ { try_files $uri =403; fastcgi_pass unix:/s; }
+		fallback.Notes = append(slices.Clip(fallback.Notes), site.Note(d, "a path that continues after a script, such as /a.php/b.php, is also rejected with a final slash: let a missing script get 404"))
+		return append(refuseAfterScript(r, d, first, fallback, "/"), a)
 	}
 	// Needed by: location / { try_files $uri =403; fastcgi_index index.php; include fastcgi.conf; fastcgi_pass php:9000; }
 	return []Answer{a.Denied(d, "the route would run a script for a directory or a path such as /a.php/b, which this line rejects: let a missing script get 404")}

@@ -298,7 +298,6 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		"location /app/ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }",
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =403; PHP }`,
 		`location / { try_files $uri /index.php$uri; } location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =404; PHP }`,
-		`location ~ \.php { fastcgi_split_path_info ^(.+\.php)(/.+)$; try_files $fastcgi_script_name =403; PHP }`,
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; set $s $fastcgi_script_name; try_files $s =403; PHP }`,
 		`location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }`,
 		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
@@ -318,19 +317,27 @@ func TestIdioms_aFallbackThatRejectsPathInfoIsDenied(t *testing.T) {
 		`location ~ ^/app/.+\.php$ { try_files $uri =403; PHP } location ~ \.php(/|$) { PHP }`,
 		`location ~ ^/app/.+\.php$ { if (!-f $request_filename) { return 403; } PHP } location ~ \.php(/|$) { PHP }`,
 		"location /app/ { if (!-f $request_filename) { return 403; } PHP }",
-		`location /app/ { alias /srv/app/; try_files $uri /index.php?$args; } location ~ \.php$ { try_files $uri =403; PHP }`,
-		`error_page 502 /50x.html; location ~ \.php$ { try_files $uri =403; PHP }`,
 		"location /app/ { try_files $uri $uri/ =403; PHP }",
 		"location /app/ { " + login + " try_files $uri =403; PHP }",
 		"location /app/ { try_files $uri.php =403; PHP }",
-		`location ~ \.php { try_files ${uri} =403; PHP }`,
-		`location ~ \.php { try_files $fastcgi_script_name =403; PHP }`,
-		`location / { try_files $uri /index.php$uri; } location ~ \.php { try_files $uri =403; PHP }`,
 		`location /app/ { rewrite ^ /admin.php$uri last; } location ~ ^/admin\.php { ` + login + " try_files $uri /index.php?$args; PHP } location = /index.php { PHP }",
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri =403; PHP }`,
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri /index.php =403; PHP }`,
 		"index index.php; location /app/ { if (!-f $request_filename) { return 404; } PHP }",
+	}, "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
+}
+
+func TestIdioms_aRefusalOfPathInfoAlsoHoldsWithAFinalSlash(t *testing.T) {
+	t.Parallel()
+	wantMessage(t, "such as /a.php/b.php", []string{
+		`location /app/ { alias /srv/app/; try_files $uri /index.php?$args; } location ~ \.php$ { try_files $uri =403; PHP }`,
+		`error_page 502 /50x.html; location ~ \.php$ { try_files $uri =403; PHP }`,
+		`location ~ \.php { try_files ${uri} =403; PHP }`,
+		`location ~ \.php { try_files $fastcgi_script_name =403; PHP }`,
+		`location / { try_files $uri /index.php$uri; } location ~ \.php { try_files $uri =403; PHP }`,
 		`location / { rewrite ^/(.*)$ /index.php/$1 last; } location ~ \.php { if (!-f $request_filename) { return 403; } PHP }`,
+		`location ~ \.php { fastcgi_split_path_info ^(.+\.php)(/.+)$; try_files $fastcgi_script_name =403; PHP }`,
+		`index index.php; error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`,
 	}, "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
 }
 
@@ -351,7 +358,6 @@ func TestIdioms_whatAMissingScriptCostsIsReported(t *testing.T) {
 	needtest.Namespaces(t)
 	for site, message := range map[string]string{
 		"error_page 403 = @in; location @in { return 302 /in; } location /app/ { try_files $uri =403; PHP }":             "404 instead of 302",
-		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                  "requests are denied",
 		"location /app/ { try_files $uri $uri/ =403; fastcgi_index index.php; PHP }":                                     "its fastcgi_index",
 		"location /app/ { try_files $uri $uri/ /index.php; fastcgi_index index.php; PHP } location = /index.php { PHP }": "its fastcgi_index",
 	} {
@@ -779,7 +785,7 @@ func TestIdioms_anUnusualSplitOfThePathIsReported(t *testing.T) {
 		`^(.+?\.php)(/.*)$`:       false,
 		`^(.+.php)(/.+)$`:         false,
 		`(.+\.php)(/.+)`:          false,
-		`^((?U).+\.php)(/?.+)$`:   false,
+		`^((?U).+\.php)(/?.+)$`:   true,  // nginx runs /a.php for /a.php.php
 		`^(.|\.php)(/.+)$`:        false, // only a path with two slashes matches it
 		`^(.+?\.php)(/.*)?$`:      false,
 		`^(.+\.php[0-9]*)(/.*)$`:  false,

@@ -396,6 +396,12 @@ func scriptsGetPathInfo(e *exchange) {
 	if (followsScript && e.nginx["PATH_INFO"] == "" || isWholeRest) && e.nginx["SCRIPT_FILENAME"] == e.rondel["SCRIPT_FILENAME"] {
 		e.ignore("PATH_INFO")
 	}
+	// A greedy fastcgi_split_path_info gives nginx's SCRIPT_NAME a part of that rest.
+	isSameText := e.nginx["SCRIPT_NAME"]+e.nginx["PATH_INFO"] == e.rondel["SCRIPT_NAME"]+e.rondel["PATH_INFO"]
+	if isSameText && e.nginx["SCRIPT_FILENAME"] == e.rondel["SCRIPT_FILENAME"] && strings.HasPrefix(e.nginx["SCRIPT_NAME"], script+"/") && e.rondel["SCRIPT_NAME"] == script {
+		e.ignore("SCRIPT_NAME")
+		e.ignore("PATH_INFO")
+	}
 	if script == e.path {
 		return
 	}

@@ -42,6 +42,7 @@ func OrRejection(r request.Request, d *site.Directive, first, fallback Answer) (
 		return []Answer{a}
 	case AllowsPathInfo(r, d): // nginx runs "/a.php/b" too, but perhaps not "/a.php/"
 		if r.URI == tmpl.Path && needsMoreThanASlash(r.Scope) {
+			fallback.Notes = append(slices.Clip(fallback.Notes), site.Note(d, "a path such as /a.php/b.php/ is rejected like /a.php/: end fastcgi_split_path_info with (/.*)$"))
 			answers = refuseAfterScript(r, d, first, fallback, "/$")
 		}
 		return append(answers, a)

@@ -120,8 +120,9 @@ func CheckSplit(r request.Request) []draft.Note {
 		return []draft.Note{site.Note(d, `PATH_INFO is what follows the script's name, although this line divides the path elsewhere: write ^(.+?\.php)(/.*)$ if that is meant`)}
 	case d != nil && strings.HasPrefix(r.Scope.Last("fastcgi_index").Arg(0), "/") && r.Patterns.Overlap(append(r.PresentPaths(), request.WithPathInfo)...):
 		return []draft.Note{site.Note(r.Scope.Last("fastcgi_index"), "a path such as /a.php/ gets the PATH_INFO /, where nginx appends this name: remove its first slash")}
-	case d == nil, tmpl.IsFixed(r.URI), !r.Patterns.Overlap(r.Pattern, r.Patterns.Compiled(`\.php[^/.]+$`)):
-	case SplitOf(d).Matches("/a.phpb") && !r.Patterns.Covers(request.ScriptPath, r.Pattern): // the first case has taken a line without a pattern
+	case d == nil, tmpl.IsFixed(r.URI), !SplitOf(d).Matches("/a.phpb"): // the first case has taken a line without a pattern
+	case !SplitOf(d).Matches("/a.php"), // Needed by: location ~ \.php$ { fastcgi_split_path_info ^(.+\.php)(.+)$; fastcgi_pass unix:/s; }
+		r.Patterns.Overlap(r.Pattern, r.Patterns.Compiled(`\.php[^/.]+$`)) && !r.Patterns.Covers(request.ScriptPath, r.Pattern):
 		return []draft.Note{site.Note(d, "PATH_INFO begins only at a slash after the script's name: check that no link continues a name such as index.php without one")}
 	}
 	return nil

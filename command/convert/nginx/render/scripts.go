@@ -41,7 +41,7 @@ func SeparateScripts(answers []answer.Answer) (out []answer.Answer) {
 func splitByScripts(a answer.Answer) []answer.Answer {
 	scripts := a.WithoutSources()
 	scripts.Pattern = a.Patterns.Both(a.ZonePaths(), a.Pattern, a.Patterns.Compiled(answer.AnyExtensionOf(wildcardsIn(a.Scripts))+"(?:$|/)"))
-	if scripts.Pattern == nil || slices.ContainsFunc(scripts.Files, answer.Candidate.HasCapture) || !scripts.Files[0].IsOwnScript() {
+	if scripts.Pattern == nil || slices.ContainsFunc(scripts.Files, answer.Candidate.HasCapture) || !a.Files[0].IsOwnScript() {
 		return []answer.Answer{a.Denied(a.From.Location().Directive, "a route cannot tell the scripts of this location from its other files"+request.GiveScriptsALocation)}
 	}
 	others := a.WithoutOwnScript().WithAdvice("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")

@@ -296,14 +296,15 @@ func TestMutations(t *testing.T) {
 				t.Logf("seed %s: %s", found[1], rule[1])
 				return
 			}
-			out, err = exec.CommandContext(t.Context(), "go", "test", "-failfast", "-overlay", list, "..", "../../../ring/leader", "../../../ring").CombinedOutput()
+			changed := "../../../" + filepath.Dir(m.edits[0].file)
+			out, err = exec.CommandContext(t.Context(), "go", "test", "-failfast", "-overlay", list, changed, "..", "../../../ring/leader", "../../../ring").CombinedOutput()
 			switch found := failedTest.FindSubmatch(out); {
 			case err != nil && found != nil:
 				t.Logf("not noticed within %d seeds, but by %s", *mutate, found[1])
 			case m.masked != "":
 				t.Logf("not noticed: %s", m.masked)
 			default:
-				t.Errorf("not noticed within %d seeds, nor by the tests of agent/store/replicate, agent/ring/leader and agent/ring: %v %.300s", *mutate, err, out)
+				t.Errorf("not noticed within %d seeds, nor by the tests of its package, agent/store/replicate, agent/ring/leader and agent/ring: %v %.300s", *mutate, err, out)
 			}
 		})
 	}

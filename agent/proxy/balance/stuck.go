@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"math"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
@@ -59,8 +60,8 @@ type review struct {
 	isOut    bool // it is ejected for being stuck
 	probedAt time.Time
 
-	isProbing, isSilent atomic.Bool // see Probed
-	delays              atomic.Pointer[Delays]
+	isProbing, isSilent, isUnknown atomic.Bool // see Probed
+	delays                         atomic.Pointer[Delays]
 }
 
 // Delays returns what the last review has found at this proxy.
@@ -87,6 +88,7 @@ func (b *Backend) Probed(isSilent, isKnown bool) {
 	if isKnown {
 		b.review.isSilent.Store(isSilent)
 	}
+	b.review.isUnknown.Store(!isKnown)
 	b.review.isProbing.Store(false)
 }
 
@@ -230,16 +232,16 @@ func (i *Instance) probeIfDue(waiting []*Wait, d Delays, all []*Instance, by Rev
 	case r.isSilent.Load(): // until it answers
 	case now.Sub(r.probedAt) < probePause:
 		return
-	case r.isOut, r.seconds >= stuckSeconds:
-		sibling = i.bestSibling(all, now)
+	case r.isOut, r.seconds >= stuckSeconds-1: // where a few requests wait, judge stops there until a probe is silent
+		sibling = i.bestSibling(all, by, now)
 	case !i.IsUsable(): // it gets no requests anyway
 		return
 	case uint64(len(waiting))+severalClients < waitingPerAnswer*d.Answered: // its answers would outweigh its silence
 		return
-	case !slices.ContainsFunc(waiting, func(w *Wait) bool { return w.Since.After(r.probedAt) }): // a long poll costs one at most
+	case !slices.ContainsFunc(waiting, func(w *Wait) bool { return w.Since.After(r.probedAt) || r.isUnknown.Load() }): // a long poll costs one result at most
 		return
 	default:
-		sibling = i.bestSibling(all, now)
+		sibling = i.bestSibling(all, by, now)
 	}
 	if sibling != nil || r.isSilent.Load() {
 		r.probedAt = now
@@ -249,11 +251,16 @@ func (i *Instance) probeIfDue(waiting []*Wait, d Delays, all []*Instance, by Rev
 }
 
 // bestSibling returns the instance that is most likely to answer a probe, or nil. Several members may have
-// registered one process, so without traffic one of the same member is the best guess.
-func (i *Instance) bestSibling(all []*Instance, now time.Time) (best *Instance) {
-	most := -1.0
+// registered one process, so without traffic one of the same member is the best guess. Clients that wait at any
+// proxy count against an instance, since it may be frozen too.
+func (i *Instance) bestSibling(all []*Instance, by Reviewer, now time.Time) (best *Instance) {
+	most := math.Inf(-1)
 	for _, o := range all {
-		score := 2*float64(o.Delays().Answered) + rand.Float64()
+		waiting := o.Delays().Waiting
+		for _, d := range by.OthersDelays(o) {
+			waiting += d.Waiting
+		}
+		score := 2*(float64(o.Delays().Answered)-float64(waiting)) + rand.Float64()
 		if o.Member == i.Member {
 			score++
 		}

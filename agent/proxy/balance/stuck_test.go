@@ -319,14 +319,18 @@ func TestStuck_frozenInstanceReturnsOnlyAfterItsThaw(t *testing.T) {
 
 func TestStuck_mostInstancesMayBeFrozen(t *testing.T) {
 	t.Parallel()
-	eachModel(t, func(m *model) {
+	freezeTwo := func(m *model) {
 		m.addEverywhere(4, reader)
 		m.pass(10 * time.Second)
 		m.takes = func(at int, _ uint64) time.Duration { return []time.Duration{never, never, step}[at] }
 		if !m.run(20*time.Second, func() bool { return m.isOut() && m.ejectedAt(1) == len(m.proxies) }) || m.ejectedAt(2) > 0 {
 			t.Errorf("the instances are ejected at %d, %d and %d proxies", m.ejectedAt(0), m.ejectedAt(1), m.ejectedAt(2))
 		}
-	})
+	}
+	eachModel(t, freezeTwo)
+	for _, seed := range []uint64{20, 92} { // all first probes compare one frozen instance with the other
+		freezeTwo(newModel(t, seed, 20))
+	}
 }
 
 func TestStuck_slowInstanceStaysOutLongerEachTime(t *testing.T) {

@@ -10,13 +10,9 @@ import (
 
 // sickness is what the leader has concluded about a run (rules L2b and L2c).
 type sickness struct {
-	sickAt    time.Duration // since when it is up, and explains two bad links
-	why       string
-	isSpare   bool          // it is sick or down, and the cluster can do without it
-	missedAt  time.Duration // when gossip last took it for dead
-	isMissed  bool          // it does so now
-	revivedAt time.Duration
-	revivals  int // how often it has taken that back since the member is down
+	sickAt  time.Duration // since when it is up, and explains two bad links
+	why     string
+	isSpare bool // it is sick or down, and the cluster can do without it
 
 	hold      time.Duration // the length of its latest hold; 0: it could return at once
 	heldUntil time.Duration
@@ -28,12 +24,21 @@ type sickness struct {
 }
 
 func noSickness() sickness {
-	return sickness{sickAt: never, missedAt: never, heldUntil: never, backAt: never, testSent: never}
+	return sickness{sickAt: never, heldUntil: never, backAt: never, testSent: never}
 }
 
 // isHeld reports whether a member that is down may not return yet.
 func (c *Core) isHeld(now time.Duration, r *run) bool {
 	return now < r.heldUntil && r.isSpare && c.trouble.allowsHolds
+}
+
+// hasHold reports whether a member is down with a hold, which binds it only while isHeld says so.
+func (r *run) hasHold() bool { return r.downAt != never && r.heldUntil != never }
+
+// isRelapse reports whether a member has come back lately. In its first second, it may still go down for the silence
+// before, unless it has passed the tests of a hold.
+func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
+	return (now-s.backAt > p.Heard || s.hold > 0) && now-s.backAt < p.Relapse+s.hold
 }
 
 // earnsHold reports whether a member has done more than to fall silent once: it has failed again soon after it came
@@ -44,20 +49,13 @@ func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
 	return earns
 }
 
-// isRelapse reports whether a member has come back lately. In its first second, it may still go down for the silence
-// before, unless it has passed the tests of a hold.
-func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
-	return (now-s.backAt > p.Heard || s.hold > 0) && now-s.backAt < p.Relapse+s.hold
-}
-
-// beginHold is called when a member was marked down. Each relapse doubles its hold. Members of the previous release
-// cannot be tested, so their holds do not grow.
+// beginHold gives a member that goes down the hold that it has earned. Each relapse doubles it. Members of the
+// previous release cannot be tested, so their holds do not grow.
 func (c *Core) beginHold(now time.Duration, r *run) {
-	// Gossip would have missed a member that was paused or cut off for so long, so this one loses only some messages.
-	wasGossiping := r.sickAt != never && c.silence(now, r) > 4*c.p.Heard && r.missedAt <= r.asked
 	switch {
-	case !wasGossiping && !c.earnsHold(now, r, max(r.heard, r.reached)):
-		r.hold = 0
+	case !c.earnsHold(now, r, max(r.heard, r.reached)):
+		r.hold, r.heldUntil = 0, never
+		return
 	case r.isRelapse(now, &c.p) && c.table.Speaks(member.Protocol7):
 		r.hold = min(max(2*r.hold, c.p.Hold), c.p.MaxHold)
 	default:
@@ -73,24 +71,6 @@ func (s *sickness) endHold(now time.Duration) {
 	s.backAt, s.heldUntil, s.why, s.testFault = now, never, "", ""
 }
 
-// manyRevivals show that a member runs, and gets no work through.
-const manyRevivals = 3
-
-// followGossip takes whether gossip takes a member for dead. One about which it wavers is held.
-func (s *sickness) followGossip(now time.Duration, isDead, isDown bool, p *Params) {
-	switch {
-	case !isDown:
-		s.revivals = 0
-	case s.isMissed && !isDead:
-		if s.revivals, s.revivedAt = s.revivals+1, now; s.revivals >= manyRevivals {
-			s.hold, s.heldUntil = max(s.hold, p.Hold), max(s.heldUntil, now+p.Hold)
-		}
-	}
-	if s.isMissed = isDead; isDead {
-		s.missedAt = now
-	}
-}
-
 // inheritHolds continues the holds of an earlier leader, until their members have passed this one's tests.
 func (c *Core) inheritHolds(now time.Duration, verdicts []Sick) {
 	for _, s := range verdicts {
@@ -103,41 +83,35 @@ func (c *Core) inheritHolds(now time.Duration, verdicts []Sick) {
 }
 
 // excuseSilence is called when a member asks for a lease after a silence. Work that has waited meanwhile shows only
-// that it was paused or cut off.
+// that it was paused or cut off. If that has made a link bad, the next time is a relapse.
 func (c *Core) excuseSilence(now time.Duration, r *run) {
-	isDown := r.downAt != never
-	if isDown && r.hold > 0 { // it could not be tested meanwhile
-		r.heldUntil = max(r.heldUntil, now+c.p.Hold)
+	if r.hasHold() || c.earnsHold(now, r, r.asked) {
 		return
 	}
-	if !isDown && c.earnsHold(now, r, r.asked) {
-		return
-	}
-	isAccused := isDown || r.sickAt != never || c.gossip.isDead(c.table.Member(r.incarnation.Num))
 	c.eachComplaint(r, func(x *complaint) {
-		if x.waited = 0; isAccused {
-			x.badUntil = never
+		if x.isBad(now) {
+			r.backAt = now
 		}
+		x.waited, x.badUntil = 0, never
 	})
-	if isAccused {
-		r.sickAt, r.hold, r.backAt = never, 0, now
-	}
+	r.sickAt, r.hold = never, 0
 }
 
 // testGap is the time between two tests of a member.
 const testGap = time.Second
 
-// testSick tests the members that are held or named. One that is held returns when it has failed no test for
-// Params.Hold. For the others, the result only tells operators what is wrong.
+// testSick tests the members that are named. One that is held returns when it has failed no test for Params.Hold.
+// For the others, the result only tells operators what is wrong.
 func (c *Core) testSick(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
-		r := c.run(m.Num)
-		if !c.table.Speaks(member.Protocol7) || !c.isNamed(now, m, r) || r.testing || now-r.testSent < testGap {
-			continue
+		switch r := c.run(m.Num); {
+		case !c.isNamed(now, m, r): // if it is held, it seems dead
+			r.prolongHold(now, &c.p)
+		case c.table.Speaks(member.Protocol7) && !r.testing && now-r.testSent >= testGap:
+			r.testing, r.testSent = true, now
+			c.do(Test{Who: c.peer(m.Num), Disk: c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
 		}
-		r.testing, r.testSent = true, now
-		c.do(Test{Who: c.peer(m.Num), Disk: c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
 	}
 }
 
@@ -146,10 +120,15 @@ func (c *Core) onTested(now time.Duration, ev Tested) {
 	if r == nil {
 		return
 	}
-	if r.testing = false; ev.Fault == "" {
-		return
+	if r.testing = false; ev.Fault != "" {
+		r.testFault = ev.Fault
+		r.prolongHold(now, &c.p)
 	}
-	if r.testFault = ev.Fault; r.hold > 0 && r.downAt != never {
-		r.heldUntil = max(r.heldUntil, now+c.p.Hold)
+}
+
+// prolongHold has a member that is held begin its tests anew.
+func (r *run) prolongHold(now time.Duration, p *Params) {
+	if r.hasHold() {
+		r.heldUntil = max(r.heldUntil, now+p.Hold)
 	}
 }

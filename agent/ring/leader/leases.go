@@ -33,7 +33,7 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 		c.sendTable(m)
 		return
 	}
-	if c.silence(now, r) > c.p.Heard || r.downAt > r.asked {
+	if c.silence(now, r) > c.p.Heard {
 		c.excuseSilence(now, r)
 	}
 	r.idle, r.asked = now-r.heard > idleGap, now

@@ -51,37 +51,46 @@ func (x *complaint) repeat(now, gap time.Duration, p *Params) {
 	default:
 		x.waited = max(x.waited-passed/10, 0)
 	}
-	if x.last = now; x.waited >= p.SlowFor {
-		x.makeBad(now, p)
+	if x.last = now; x.waited < p.SlowFor {
+		return
 	}
-}
-
-func (x *complaint) makeBad(now time.Duration, p *Params) {
 	if !x.isBad(now) {
 		x.badSince = now
 	}
-	x.last, x.badUntil = now, max(x.badUntil, now+p.QuietFor)
+	x.badUntil = max(x.badUntil, now+p.QuietFor)
 }
 
-// noteSilence makes the link to a member bad if none of its lease requests has come for two seconds, although
-// gossip sees it. In a large cluster, the members have longer to connect to a new leader. It reports whether this leader's links to most of the others are bad.
-func (c *Core) noteSilence(now time.Duration) (isMostlyBad bool) {
+// noteSilence complains of the members that gossip sees, but whose lease requests do not arrive. It returns those of
+// which that has been so for longer than gossip needs to find a dead member: they run, and get no work through.
+func (c *Core) noteSilence(now time.Duration) (unheard []*run) {
 	self := c.table.ByID(c.self)
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		r, limit := c.run(m.Num), c.p.Heard
+		if r.asked == never { // in a large cluster, the members need longer to connect to a new leader
+			limit += (c.table.Pace() - 1) * c.p.Heard / 2
+		}
+		if self == nil || m == self || c.gossip.isDead(m) || c.silence(now, r) <= limit {
+			continue
+		}
+		x := c.run(self.Num).complaint(m.Incarnation(), silent)
+		if x.repeat(now, c.p.SlowGap, &c.p); x.waited >= gossipDelay {
+			r.reached, unheard = now, append(unheard, r)
+		}
+	}
+	return unheard
+}
+
+// isCutOff reports whether this leader's links to most of the members that run are bad.
+func (c *Core) isCutOff(now time.Duration, self *run) bool {
 	running, bad := 0, 0
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
-		if self == nil || m == self || m.State == ring.Down || c.gossip.isDead(m) {
+		if m.ID == c.self || m.State == ring.Down || c.gossip.isDead(m) {
 			continue
 		}
 		running++
-		limit := 2 * c.p.Heard
-		if c.run(m.Num).asked == never { // a new leader that gave way to this load would only pass it on
-			limit += (c.table.Pace() - 1) * c.p.Heard / 2
-		}
-		if c.silence(now, c.run(m.Num)) > limit {
-			c.run(self.Num).complaint(m.Incarnation(), silent).makeBad(now, &c.p)
-		}
-		if slices.ContainsFunc(c.run(self.Num).complaints, func(x complaint) bool { return x.about == m.Incarnation() && x.isBad(now) }) {
+		if slices.ContainsFunc(self.complaints, func(x complaint) bool { return x.about == m.Incarnation() && x.isBad(now) }) {
 			bad++
 		}
 	}
@@ -102,14 +111,14 @@ type link struct {
 
 // links returns the links that are bad, and all that were reported a moment ago. It forgets the complaints that are over.
 func (c *Core) links(now time.Duration) (bad, fresh []link) {
-	isMostlyBad := c.noteSilence(now)
 	for i := range c.table.Members {
 		r := c.run(c.table.Members[i].Num)
 		r.complaints = slices.DeleteFunc(r.complaints, func(x complaint) bool {
 			return c.current(x.about) == nil || now-x.last > c.p.QuietFor && !x.isBad(now)
 		})
+		isCutOff := c.table.Members[i].ID == c.self && c.isCutOff(now, r)
 		for _, x := range r.complaints {
-			l := link{r, c.current(x.about), x, isMostlyBad && c.table.Members[i].ID == c.self}
+			l := link{r, c.current(x.about), x, isCutOff}
 			if x.symptom != silent { // it is no fault to wait for a member that a sound leader does not hear either
 				l.isShared = l.isShared || l.to.heard > x.last-c.p.Heard
 			}
@@ -123,8 +132,6 @@ func (c *Core) links(now time.Duration) (bad, fresh []link) {
 	}
 	return bad, fresh
 }
-
-func (l link) touches(r *run) bool { return l.from == r || l.to == r }
 
 // eachComplaint calls f for the complaints of a member, and for those about it.
 func (c *Core) eachComplaint(r *run, f func(*complaint)) {

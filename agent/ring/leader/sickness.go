@@ -3,10 +3,8 @@ package leader
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -21,30 +19,18 @@ type trouble struct {
 
 // judge finds the members that are sick (rule L2b), and the ones that the cluster can do without.
 func (c *Core) judge(now time.Duration) {
+	unheard := c.noteSilence(now)
 	bad, fresh := c.links(now)
-	members, absent, ailing := 0, 0, 0
-	for i := range c.table.Members {
-		m := &c.table.Members[i]
-		if c.isReaped(now, m) && c.gossip.isDead(m) { // machines that were replaced stay in the table
-			continue
-		}
-		if members++; c.isAbsent(now, m) {
-			r := c.run(m.Num)
-			absent++
-			if !c.gossip.isDead(m) && slices.ContainsFunc(bad, func(l link) bool { return l.touches(r) }) {
-				ailing++
-			}
-		}
-	}
-	sick, blamed, mutual := c.blame(now, bad)
-	_, affected, _ := c.blame(now, fresh) // if all are slow, their links do not turn bad at the same moment
+	members, absent := c.countMembers(now)
+	sick, blamed, mutual := c.blame(now, bad, unheard)
+	_, affected, _ := c.blame(now, fresh, nil) // if all are slow, their links do not turn bad at the same moment
 	c.trouble = trouble{
-		isGeneral:   2*(ailing+affected) > members,
+		isGeneral:   2*affected > members,
 		allowsDown:  3*(absent+blamed) <= members || 2*blamed < members-absent && len(sick) == blamed,
 		allowsHolds: 3*(absent+len(sick)+mutual) <= members,
 		mostRun:     2*absent < members,
 	}
-	if 2*blamed > members && !c.trouble.isGeneral { // general trouble has ended, and its last links would accuse whoever recovered last
+	if c.trouble.isGeneral { // it leaves no evidence, which would accuse whoever recovers last
 		for _, l := range bad {
 			l.from.complaint(l.about, l.symptom).badUntil = never
 		}
@@ -52,7 +38,7 @@ func (c *Core) judge(now time.Duration) {
 	}
 	for _, r := range c.runs {
 		switch {
-		case !slices.Contains(sick, r) || c.trouble.isGeneral:
+		case !slices.Contains(sick, r):
 			r.sickAt = never
 		case r.sickAt == never:
 			r.sickAt, r.why, r.testFault = now, c.describe(r, bad), ""
@@ -62,12 +48,28 @@ func (c *Core) judge(now time.Duration) {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
 		r.isSpare = (r.sickAt != never || m.State == ring.Down) && c.canDoWithout(now, m)
-		r.followGossip(now, c.gossip.isDead(m), m.State == ring.Down, &c.p)
+		if m.State == ring.Down && !r.hasHold() && slices.Contains(unheard, r) {
+			c.beginHold(now, r)
+		}
 		if m.ID == c.self {
 			c.trouble.isLeaderSick = r.sickAt != never || c.isHeld(now, r)
 			c.resignIfSick(now, r)
 		}
 	}
+}
+
+// countMembers returns the size of the cluster, and how many of its members are absent.
+func (c *Core) countMembers(now time.Duration) (members, absent int) {
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		if c.isReaped(now, m) && c.gossip.isDead(m) { // machines that were replaced stay in the table
+			continue
+		}
+		if members++; c.isAbsent(now, m) {
+			absent++
+		}
+	}
+	return members, absent
 }
 
 // isAbsent reports whether a member is down, or seems to be dead. On a lossy link gossip also gives up the living.
@@ -79,7 +81,7 @@ func (c *Core) isAbsent(now time.Duration, m *ring.Member) bool {
 // blame finds a few members that explain all bad links, and returns their number. Those that explain two or more
 // are sick. One bad link does not show which of its ends is at fault, and an absent member explains all of its own.
 // mutual counts the single links of which both ends complain: one hiccup of a disk makes a link bad only one way.
-func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed, mutual int) {
+func (c *Core) blame(now time.Duration, links []link, unheard []*run) (sick []*run, blamed, mutual int) {
 	against, accusers := map[*run]map[*run]bool{}, map[*run]int{} // the other ends of the links that count against a member
 	for i := range c.table.Members {
 		if m := &c.table.Members[i]; len(links) > 0 && !c.isAbsent(now, m) {
@@ -105,7 +107,7 @@ func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed, mutu
 		if len(against[worst]) == 0 {
 			return sick, blamed, mutual
 		}
-		if len(against[worst]) >= 2 || c.silence(now, worst) > 4*c.p.Heard { // by then it has also asked through other members
+		if len(against[worst]) >= 2 || slices.Contains(unheard, worst) { // by then it has also asked through other members
 			sick = append(sick, worst)
 		} else if slices.ContainsFunc(links, func(l link) bool { return l.from == worst && against[worst][l.to] }) { // it is the more accused end
 			mutual++
@@ -149,66 +151,4 @@ func (c *Core) resignIfSick(now time.Duration, self *run) {
 		c.resigned = now
 		c.do(Resign{self.why})
 	}
-}
-
-// Sick is the leader's verdict on a member that runs, but does not finish its work.
-type Sick struct {
-	ID   member.ID
-	Boot member.Boot
-	Why  string
-	// IsOut means that the member is down, and that everybody should avoid it. Otherwise the cluster needs it.
-	IsOut bool `json:",omitempty"`
-	// Hold is the length of its present hold, for the next leader.
-	Hold time.Duration `json:",omitempty"`
-}
-
-// namedAfter is how long gossip needs at most to find a dead member. Until then one that is silent may be dead.
-const namedAfter = 3 * time.Second
-
-// announce publishes the verdicts when they have changed.
-func (c *Core) announce(now time.Duration) {
-	var list []Sick
-	for i := range c.table.Members {
-		m := &c.table.Members[i]
-		r := c.run(m.Num)
-		if !c.isNamed(now, m, r) {
-			continue
-		}
-		s := Sick{ID: m.ID, Boot: m.Boot, Why: cmp.Or(r.why, "it does not respond to the leader")}
-		if r.testFault != "" {
-			s.Why += "; " + r.testFault
-		}
-		switch {
-		case m.State != ring.Down || !r.isSpare || !c.table.Speaks(member.Protocol7):
-		case c.trouble.allowsHolds:
-			s.IsOut, s.Hold = true, r.hold
-		default: // it may return, and may be unable to
-			s.IsOut = c.trouble.mostRun && now-r.downAt >= c.p.Heard
-		}
-		if !slices.ContainsFunc(c.announced, func(old Sick) bool {
-			return old.Boot == s.Boot && strings.Contains(old.Why, "; ") == (r.testFault != "")
-		}) {
-			c.do(Note{Kind: NoteSick, Num: m.Num, Name: m.Name, Why: s.Why})
-		}
-		list = append(list, s)
-	}
-	if !slices.Equal(list, c.announced) || !c.hasAnnounced {
-		c.announced, c.hasAnnounced = list, true
-		c.do(Announce{list})
-	}
-}
-
-// isNamed reports whether operators and the other members should hear that a member is sick.
-func (c *Core) isNamed(now time.Duration, m *ring.Member, r *run) bool {
-	switch {
-	case m.State != ring.Down:
-		return r.sickAt != never && now-r.sickAt >= namedAfter
-	case r.revivals >= manyRevivals && now-r.revivedAt < namedAfter:
-		return !r.ended
-	case c.gossip.isDead(m): // on a lossy link gossip wavers
-		return r.hold > 0 && c.silence(now, r) < c.p.Hold && !r.ended
-	case r.hold > 0:
-		return true
-	}
-	return !r.ended && now-max(min(r.asked, r.downAt), r.added, r.missedAt, c.resumed) >= namedAfter
 }

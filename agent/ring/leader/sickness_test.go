@@ -358,3 +358,32 @@ func TestSickness_waveringMemberIsNamed(t *testing.T) {
 		t.Errorf("the verdicts once it stays dead: %+v", s.sick)
 	}
 }
+
+func TestHold_outlastsAnAbsence(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.holdThird()
+	s.peer(3).renews = false
+	s.gossip(3, member.Failed)
+	s.run(time.Minute)
+	s.peer(3).renews = true
+	s.gossip(3, member.Alive)
+	if took := s.untilThirdIsBack(); took < 9*time.Second || took > 12*time.Second {
+		t.Errorf("back after %v", took)
+	}
+}
+
+// Until gossip has found them, the two could also pass for a sick owner.
+func TestJudge_twoDeadReplicasDoNotAccuseTheirOwner(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 7)
+	s.cut(4)
+	s.cut(5)
+	s.run(time.Second)
+	s.complain([2]int{3, 4}, [2]int{3, 5})
+	for range 25 {
+		if s.run(100 * ms); s.core.run(3).sickAt != never {
+			t.Fatal("the owner counts as sick")
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package leader
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// Sick is the leader's verdict on a member that runs, but does not finish its work.
+type Sick struct {
+	ID   member.ID
+	Boot member.Boot
+	Why  string
+	// IsOut means that the member is down, and that everybody should avoid it. Otherwise the cluster needs it.
+	IsOut bool `json:",omitempty"`
+	// Hold is the length of its present hold, for the next leader.
+	Hold time.Duration `json:",omitempty"`
+}
+
+// gossipDelay is how long gossip needs at most to find a dead member. Until then one that is silent may be dead.
+const gossipDelay = 3 * time.Second
+
+// announce publishes the verdicts when they have changed.
+func (c *Core) announce(now time.Duration) {
+	var list []Sick
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		r := c.run(m.Num)
+		if !c.isNamed(now, m, r) {
+			continue
+		}
+		s := Sick{ID: m.ID, Boot: m.Boot, Why: cmp.Or(r.why, "it does not respond to the leader")}
+		if r.testFault != "" {
+			s.Why += "; " + r.testFault
+		}
+		switch {
+		case m.State != ring.Down || !r.isSpare || !c.table.Speaks(member.Protocol7):
+		case c.trouble.allowsHolds:
+			s.IsOut, s.Hold = true, r.hold
+		default: // it may return, and may be unable to
+			s.IsOut = c.trouble.mostRun && now-r.downAt >= c.p.Heard
+		}
+		if !slices.ContainsFunc(c.announced, func(old Sick) bool {
+			return old.Boot == s.Boot && strings.Contains(old.Why, "; ") == (r.testFault != "")
+		}) {
+			c.do(Note{Kind: NoteSick, Num: m.Num, Name: m.Name, Why: s.Why})
+		}
+		list = append(list, s)
+	}
+	if !slices.Equal(list, c.announced) || !c.hasAnnounced {
+		c.announced, c.hasAnnounced = list, true
+		c.do(Announce{list})
+	}
+}
+
+// isNamed reports whether operators and the other members should hear that a member is sick.
+func (c *Core) isNamed(now time.Duration, m *ring.Member, r *run) bool {
+	if m.State != ring.Down {
+		return r.sickAt != never && now-r.sickAt >= gossipDelay
+	}
+	mayRun := c.silence(now, r) < c.p.Hold || now-r.reached < gossipDelay // gossip would waver on a lossy link
+	return r.hasHold() && mayRun && !r.ended
+}

@@ -379,7 +379,6 @@ func TestJudge_twoDeadReplicasDoNotAccuseTheirOwner(t *testing.T) {
 	s := newStage(t, 7)
 	s.cut(4)
 	s.cut(5)
-	s.run(time.Second)
 	s.complain([2]int{3, 4}, [2]int{3, 5})
 	for range 25 {
 		if s.run(100 * ms); s.core.run(3).sickAt != never {

@@ -201,6 +201,39 @@ func TestCopy_replicasAndFailovers(t *testing.T) {
 	})
 }
 
+func TestCopy_primaryDoesNotKnowOfItsFailover(t *testing.T) {
+	t.Parallel()
+	eachServer(t, func(t *testing.T, product string) {
+		n, primary, replica := newSingle(t, ""), startServer(t, product, "--repl-diskless-sync-delay", "0"), startServer(t, product)
+		first, second := redisAt(t, "unix", primary.socket), redisAt(t, "unix", replica.socket)
+		var port int
+		for _, server := range []func(...string) string{second, first} {
+			var err error
+			if port, err = agents.FreePort(); err != nil {
+				t.Fatal(err)
+			}
+			server(fmt.Sprint("CONFIG SET port ", port))
+		}
+		first("SET login 1")
+		follow := func() *agents.Process {
+			second(fmt.Sprint("REPLICAOF 127.0.0.1 ", port))
+			awaitReply(t, first, "INFO replication", "state=online")
+			p := n.follow(t, primary.socket)
+			awaitOutput(t, p, "Following")
+			return p
+		}
+		wantAll(t, interrupt(t, follow(), 0), "Imported 1 key")
+
+		p := follow()
+		second("REPLICAOF NO ONE")
+		wantAll(t, interrupt(t, p, 1), "has become a primary")
+
+		p = follow()
+		replica.Close()
+		wantAll(t, interrupt(t, p, 0), "Imported 1 key")
+	})
+}
+
 func TestCopy_comparesBothEnds(t *testing.T) {
 	t.Parallel()
 	n, s := newSingle(t, ""), startServer(t, "redis")

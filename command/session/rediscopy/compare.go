@@ -1,6 +1,7 @@
 package rediscopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,9 @@ func (c *Copy) Compare(ctx context.Context) error {
 	}
 	c.Changed, c.Expired = c.Changed+deleted, c.Expired+expired
 	if _, err := c.From.Identify(ctx); err != nil {
+		return err
+	}
+	if err := cmp.Or(c.From.checkReplicas(ctx), c.To.checkReplicas(ctx)); err != nil {
 		return err
 	}
 	now, err := c.To.losses(ctx)

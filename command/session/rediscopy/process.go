@@ -101,6 +101,7 @@ func (s *Server) describe() (*Process, error) {
 		p.Mode = mode
 	}
 	if info["role"] != "slave" {
+		s.noteReplicas(sections[1], info["master_replid"])
 		if strings.Trim(info["master_replid2"], "0") != "" {
 			p.promoted = info["master_replid"]
 		}

@@ -44,7 +44,8 @@ type Server struct {
 
 	conn     redis.Conn
 	selected int
-	process  *Process // nil: it has not been identified yet
+	process  *Process  // nil: it has not been identified yet
+	replicas []replica // all that it has had since then
 	// lacksFieldDeadlines says that the server has rejected the question for them.
 	lacksFieldDeadlines bool
 }

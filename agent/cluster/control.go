@@ -62,6 +62,7 @@ func newControl(o controlOptions) *Control {
 	params := leader.Default()
 	if o.Profile == gossip.WAN { // it promises to tolerate pauses and long round trips
 		params.Frozen, params.Lease, params.TestLimit = 0, ring.LeaseTime, gossip.WANSlow
+		params.Gossip = gossip.WANDetection
 	}
 	c.leader = leader.NewLeader(leader.Config{
 		Params: params,

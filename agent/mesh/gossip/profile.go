@@ -22,6 +22,9 @@ const (
 // WANSlow is how long a member may take to acknowledge a write with the profile WAN: twice its longest round trip.
 const WANSlow = 800 * time.Millisecond
 
+// WANDetection is the time by which a dead member is Failed with the profile WAN, as a rule.
+const WANDetection = 10 * time.Second
+
 // timings are what differs between profiles.
 type timings struct {
 	probeInterval, probeTimeout time.Duration
@@ -34,7 +37,7 @@ func (p Profile) timings() (timings, error) {
 	case LAN, Local, "":
 		return timings{200 * time.Millisecond, 80 * time.Millisecond, 200 * time.Millisecond, 3 * time.Second}, nil
 	case WAN:
-		return timings{time.Second, 400 * time.Millisecond, 200 * time.Millisecond, 10 * time.Second}, nil
+		return timings{time.Second, 400 * time.Millisecond, 200 * time.Millisecond, WANDetection}, nil
 	}
 	return timings{}, fmt.Errorf("unknown gossip profile %q: use lan, wan or local", string(p))
 }

@@ -70,7 +70,7 @@ type run struct {
 	added       time.Duration   // when this agent first saw it in the table
 	heard       time.Duration   // when its last message came
 	asked       time.Duration   // when its last Renew came
-	reached     time.Duration   // when it last answered a probe, or gossip alone showed that it runs
+	reached     time.Duration   // when it last answered a probe
 	idle        bool            // it asks less often for its lease
 	renew       *ring.Renew     // arrived since the last quorum round started
 	leaseEnd    time.Duration   // its last lease is over by then
@@ -299,6 +299,7 @@ func (c *Core) adopt(now time.Duration, t *ring.Table) {
 			r.endHold(now)
 		case m.State == ring.Down && r.downAt == never:
 			r.downAt = now - m.Away // measured by earlier leaders
+			c.beginHold(now, r)
 		}
 	}
 	c.hasDeadCopy = false

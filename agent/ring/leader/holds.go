@@ -11,11 +11,12 @@ import (
 // sickness is what the leader has concluded about a run (rules L2b and L2c).
 type sickness struct {
 	sickAt  time.Duration // since when it is up, and explains two bad links
+	stuckAt time.Duration // when it was last stuck: see noteSilence
 	why     string
 	isSpare bool // it is sick or down, and the cluster can do without it
 
 	hold      time.Duration // the length of its latest hold; 0: it could return at once
-	heldUntil time.Duration
+	heldUntil time.Duration // never: it is up, or has gone down without a hold
 	backAt    time.Duration // when it last came back
 
 	testing   bool
@@ -24,7 +25,7 @@ type sickness struct {
 }
 
 func noSickness() sickness {
-	return sickness{sickAt: never, heldUntil: never, backAt: never, testSent: never}
+	return sickness{sickAt: never, stuckAt: never, heldUntil: never, backAt: never, testSent: never}
 }
 
 // isHeld reports whether a member that is down may not return yet.
@@ -32,11 +33,8 @@ func (c *Core) isHeld(now time.Duration, r *run) bool {
 	return now < r.heldUntil && r.isSpare && c.trouble.allowsHolds
 }
 
-// hasHold reports whether a member is down with a hold, which binds it only while isHeld says so.
-func (r *run) hasHold() bool { return r.downAt != never && r.heldUntil != never }
-
-// isRelapse reports whether a member has come back lately. In its first second, it may still go down for the silence
-// before, unless it has passed the tests of a hold.
+// isRelapse reports whether a member has come back lately. The first second does not count, unless it has passed the
+// tests of a hold: the evidence from before its return can still take it down.
 func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
 	return (now-s.backAt > p.Heard || s.hold > 0) && now-s.backAt < p.Relapse+s.hold
 }
@@ -49,21 +47,27 @@ func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
 	return earns
 }
 
-// beginHold gives a member that goes down the hold that it has earned. Each relapse doubles it. Members of the
-// previous release cannot be tested, so their holds do not grow.
+// beginHold is called when a member was marked down. Each relapse doubles its hold. Members of the previous release
+// cannot be tested, so their holds do not grow.
 func (c *Core) beginHold(now time.Duration, r *run) {
+	isRelapse := r.isRelapse(now, &c.p)
 	switch {
-	case !c.earnsHold(now, r, max(r.heard, r.reached)):
-		r.hold, r.heldUntil = 0, never
+	case !c.earnsHold(now, r, max(r.heard, r.reached, r.stuckAt)):
+		r.hold = 0
 		return
-	case r.isRelapse(now, &c.p) && c.table.Speaks(member.Protocol7):
+	case isRelapse && c.table.Speaks(member.Protocol7):
 		r.hold = min(max(2*r.hold, c.p.Hold), c.p.MaxHold)
 	default:
 		r.hold = c.p.Hold
 	}
-	if r.heldUntil = now + r.hold; r.sickAt == never && r.isRelapse(now, &c.p) {
+	if r.heldUntil = now + r.hold; isRelapse && r.sickAt == never {
 		r.why = "it has stopped responding again soon after its return"
 	}
+}
+
+// extendHold keeps a member that is down out for at least Params.Hold from now.
+func (s *sickness) extendHold(now time.Duration, p *Params) {
+	s.hold, s.heldUntil = max(s.hold, p.Hold), max(s.heldUntil, now+p.Hold)
 }
 
 // endHold is called when a member is no longer down.
@@ -83,35 +87,32 @@ func (c *Core) inheritHolds(now time.Duration, verdicts []Sick) {
 }
 
 // excuseSilence is called when a member asks for a lease after a silence. Work that has waited meanwhile shows only
-// that it was paused or cut off. If that has made a link bad, the next time is a relapse.
+// that it was paused or cut off. If that has made it sick, the next time is a relapse.
 func (c *Core) excuseSilence(now time.Duration, r *run) {
-	if r.hasHold() || c.earnsHold(now, r, r.asked) {
+	if r.heldUntil != never || c.earnsHold(now, r, r.asked) {
 		return
 	}
-	c.eachComplaint(r, func(x *complaint) {
-		if x.isBad(now) {
-			r.backAt = now
-		}
-		x.waited, x.badUntil = 0, never
-	})
-	r.sickAt, r.hold = never, 0
+	c.eachComplaint(r, func(x *complaint) { x.waited, x.badUntil = 0, never })
+	if r.sickAt != never {
+		r.sickAt, r.hold, r.backAt = never, 0, now
+	}
 }
 
-// testGap is the time between two tests of a member.
-const testGap = time.Second
+// testGap is the time between two tests of a member. A link that loses a fifth of its packets passes most of them,
+// so a hold needs many.
+const testGap = 200 * time.Millisecond
 
 // testSick tests the members that are named. One that is held returns when it has failed no test for Params.Hold.
 // For the others, the result only tells operators what is wrong.
 func (c *Core) testSick(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
-		switch r := c.run(m.Num); {
-		case !c.isNamed(now, m, r): // if it is held, it seems dead
-			r.prolongHold(now, &c.p)
-		case c.table.Speaks(member.Protocol7) && !r.testing && now-r.testSent >= testGap:
-			r.testing, r.testSent = true, now
-			c.do(Test{Who: c.peer(m.Num), Disk: c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
+		r := c.run(m.Num)
+		if !c.table.Speaks(member.Protocol7) || !c.isNamed(now, m, r) || r.testing || now-r.testSent < testGap {
+			continue
 		}
+		r.testing, r.testSent = true, now
+		c.do(Test{Who: c.peer(m.Num), Disk: c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
 	}
 }
 
@@ -120,15 +121,10 @@ func (c *Core) onTested(now time.Duration, ev Tested) {
 	if r == nil {
 		return
 	}
-	if r.testing = false; ev.Fault != "" {
-		r.testFault = ev.Fault
-		r.prolongHold(now, &c.p)
+	if r.testing = false; ev.Fault == "" {
+		return
 	}
-}
-
-// prolongHold has a member that is held begin its tests anew.
-func (r *run) prolongHold(now time.Duration, p *Params) {
-	if r.hasHold() {
-		r.heldUntil = max(r.heldUntil, now+p.Hold)
+	if r.testFault = ev.Fault; r.heldUntil != never {
+		r.extendHold(now, &c.p)
 	}
 }

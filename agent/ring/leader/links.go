@@ -60,29 +60,34 @@ func (x *complaint) repeat(now, gap time.Duration, p *Params) {
 	x.badUntil = max(x.badUntil, now+p.QuietFor)
 }
 
-// noteSilence complains of the members that gossip sees, but whose lease requests do not arrive. It returns those of
-// which that has been so for longer than gossip needs to find a dead member: they run, and get no work through.
-func (c *Core) noteSilence(now time.Duration) (unheard []*run) {
+// noteSilence complains of the members that gossip sees, but whose lease requests are missing. If that adds up to more
+// than gossip needs to find a dead member, the member is stuck: it runs, and gets no work through.
+func (c *Core) noteSilence(now time.Duration) {
 	self := c.table.ByID(c.self)
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
-		r, limit := c.run(m.Num), c.p.Heard
-		if r.asked == never { // in a large cluster, the members need longer to connect to a new leader
-			limit += (c.table.Pace() - 1) * c.p.Heard / 2
-		}
-		if self == nil || m == self || c.gossip.isDead(m) || c.silence(now, r) <= limit {
+		if self == nil || m == self || c.gossip.isDead(m) || !c.isOverdue(now, m) {
 			continue
 		}
 		x := c.run(self.Num).complaint(m.Incarnation(), silent)
-		if x.repeat(now, c.p.SlowGap, &c.p); x.waited >= gossipDelay {
-			r.reached, unheard = now, append(unheard, r)
+		if x.repeat(now, c.p.SlowGap, &c.p); x.waited >= c.p.Gossip {
+			c.run(m.Num).stuckAt = now
 		}
 	}
-	return unheard
 }
 
-// isCutOff reports whether this leader's links to most of the members that run are bad.
-func (c *Core) isCutOff(now time.Duration, self *run) bool {
+// isOverdue reports whether a member's lease request is late. That of a member which is down counts only if it shows
+// the table that says so, since the way back may be broken.
+func (c *Core) isOverdue(now time.Duration, m *ring.Member) bool {
+	r, limit := c.run(m.Num), c.p.Heard
+	if r.asked == never || m.State == ring.Down { // it has to connect first, which takes longer in a large cluster
+		limit += (c.table.Pace() - 1) * c.p.Heard / 2
+	}
+	return c.silence(now, r) > limit || m.State == ring.Down && r.epoch < m.Changed && now-r.downAt > limit
+}
+
+// hasMostlyBadLinks reports whether this leader's links to most of the members that run are bad.
+func (c *Core) hasMostlyBadLinks(now time.Duration, self *run) bool {
 	running, bad := 0, 0
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
@@ -116,9 +121,9 @@ func (c *Core) links(now time.Duration) (bad, fresh []link) {
 		r.complaints = slices.DeleteFunc(r.complaints, func(x complaint) bool {
 			return c.current(x.about) == nil || now-x.last > c.p.QuietFor && !x.isBad(now)
 		})
-		isCutOff := c.table.Members[i].ID == c.self && c.isCutOff(now, r)
+		isMostlyBad := c.table.Members[i].ID == c.self && c.hasMostlyBadLinks(now, r)
 		for _, x := range r.complaints {
-			l := link{r, c.current(x.about), x, isCutOff}
+			l := link{r, c.current(x.about), x, isMostlyBad}
 			if x.symptom != silent { // it is no fault to wait for a member that a sound leader does not hear either
 				l.isShared = l.isShared || l.to.heard > x.last-c.p.Heard
 			}

@@ -22,6 +22,7 @@ type Params struct {
 	SlowGap      time.Duration // the longest gap between two reports of one delay
 	QuietFor     time.Duration // without a report for so long, a link is good again
 	SlowHold     time.Duration // for so long a slow replica is not filled again
+	Gossip       time.Duration // how long gossip needs at most to find a dead member; until then a silent one may be dead
 	Hold         time.Duration // the first hold of a sick member, and how long it must pass its tests
 	MaxHold      time.Duration
 	Relapse      time.Duration // a member that fails again within this time, plus its last hold, gets a longer one
@@ -48,6 +49,7 @@ func Default() Params {
 		SlowFor:      time.Second,
 		SlowGap:      650 * time.Millisecond,  // members repeat a report every 250 ms, or 400 ms when idle
 		QuietFor:     3500 * time.Millisecond, // a failing connection is reported every 3 s
+		Gossip:       3 * time.Second,
 		Hold:         10 * time.Second,
 		MaxHold:      5 * time.Minute,
 		Relapse:      time.Minute,

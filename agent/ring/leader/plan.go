@@ -291,7 +291,6 @@ func (c *Core) markDown(now time.Duration, d *ring.Draft) map[member.Number]bool
 				owner.dropped = append(owner.dropped, drop{r.incarnation, now})
 			}
 		}
-		c.beginHold(now, r)
 		downs[v.num] = true
 		d.MarkDown(v.num)
 		c.do(Note{Kind: NoteDown, Num: v.num, Name: m.Name, Why: v.reason})

@@ -19,18 +19,18 @@ type trouble struct {
 
 // judge finds the members that are sick (rule L2b), and the ones that the cluster can do without.
 func (c *Core) judge(now time.Duration) {
-	unheard := c.noteSilence(now)
+	c.noteSilence(now)
 	bad, fresh := c.links(now)
 	members, absent := c.countMembers(now)
-	sick, blamed, mutual := c.blame(now, bad, unheard)
-	_, affected, _ := c.blame(now, fresh, nil) // if all are slow, their links do not turn bad at the same moment
+	sick, blamed, mutual := c.blame(now, bad)
+	_, affected, _ := c.blame(now, fresh) // if all are slow, their links do not turn bad at the same moment
 	c.trouble = trouble{
 		isGeneral:   2*affected > members,
 		allowsDown:  3*(absent+blamed) <= members || 2*blamed < members-absent && len(sick) == blamed,
 		allowsHolds: 3*(absent+len(sick)+mutual) <= members,
 		mostRun:     2*absent < members,
 	}
-	if c.trouble.isGeneral { // it leaves no evidence, which would accuse whoever recovers last
+	if c.trouble.isGeneral { // its bad links are forgotten, or they would accuse the member that recovers last
 		for _, l := range bad {
 			l.from.complaint(l.about, l.symptom).badUntil = never
 		}
@@ -48,8 +48,8 @@ func (c *Core) judge(now time.Duration) {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
 		r.isSpare = (r.sickAt != never || m.State == ring.Down) && c.canDoWithout(now, m)
-		if m.State == ring.Down && !r.hasHold() && slices.Contains(unheard, r) {
-			c.beginHold(now, r)
+		if m.State == ring.Down && r.stuckAt == now && !c.trouble.isLeaderSick {
+			r.extendHold(now, &c.p)
 		}
 		if m.ID == c.self {
 			c.trouble.isLeaderSick = r.sickAt != never || c.isHeld(now, r)
@@ -81,7 +81,7 @@ func (c *Core) isAbsent(now time.Duration, m *ring.Member) bool {
 // blame finds a few members that explain all bad links, and returns their number. Those that explain two or more
 // are sick. One bad link does not show which of its ends is at fault, and an absent member explains all of its own.
 // mutual counts the single links of which both ends complain: one hiccup of a disk makes a link bad only one way.
-func (c *Core) blame(now time.Duration, links []link, unheard []*run) (sick []*run, blamed, mutual int) {
+func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed, mutual int) {
 	against, accusers := map[*run]map[*run]bool{}, map[*run]int{} // the other ends of the links that count against a member
 	for i := range c.table.Members {
 		if m := &c.table.Members[i]; len(links) > 0 && !c.isAbsent(now, m) {
@@ -107,7 +107,7 @@ func (c *Core) blame(now time.Duration, links []link, unheard []*run) (sick []*r
 		if len(against[worst]) == 0 {
 			return sick, blamed, mutual
 		}
-		if len(against[worst]) >= 2 || slices.Contains(unheard, worst) { // by then it has also asked through other members
+		if len(against[worst]) >= 2 || worst.stuckAt == now { // a stuck member has also asked for its lease through others
 			sick = append(sick, worst)
 		} else if slices.ContainsFunc(links, func(l link) bool { return l.from == worst && against[worst][l.to] }) { // it is the more accused end
 			mutual++

@@ -359,20 +359,6 @@ func TestSickness_waveringMemberIsNamed(t *testing.T) {
 	}
 }
 
-func TestHold_outlastsAnAbsence(t *testing.T) {
-	t.Parallel()
-	s := newStage(t, 3)
-	s.holdThird()
-	s.peer(3).renews = false
-	s.gossip(3, member.Failed)
-	s.run(time.Minute)
-	s.peer(3).renews = true
-	s.gossip(3, member.Alive)
-	if took := s.untilThirdIsBack(); took < 9*time.Second || took > 12*time.Second {
-		t.Errorf("back after %v", took)
-	}
-}
-
 // Until gossip has found them, the two could also pass for a sick owner.
 func TestJudge_twoDeadReplicasDoNotAccuseTheirOwner(t *testing.T) {
 	t.Parallel()
@@ -384,5 +370,88 @@ func TestJudge_twoDeadReplicasDoNotAccuseTheirOwner(t *testing.T) {
 		if s.run(100 * ms); s.core.run(3).sickAt != never {
 			t.Fatal("the owner counts as sick")
 		}
+	}
+}
+
+// outage cuts the third member off until it is down, and gossip has found that after some time.
+func (s *stage) outage(detection time.Duration) {
+	s.t.Helper()
+	s.cut(3)
+	s.run(detection)
+	s.gossip(3, member.Failed)
+	s.until(5*time.Second, "down", s.down(3))
+}
+
+func (s *stage) endOutage() {
+	s.peer(3).answers, s.peer(3).renews = Reached, true
+	s.gossip(3, member.Alive)
+}
+
+func TestHold_oneOutageEarnsNone(t *testing.T) {
+	t.Parallel()
+	for name, cause := range map[string]func(*stage){
+		"gossip is late": func(s *stage) { s.outage(5 * time.Second); s.run(time.Minute) },
+		"gossip may be late": func(s *stage) {
+			s.core.p.Gossip = 10 * time.Second
+			s.outage(8 * time.Second)
+		},
+		"after a harmless silence": func(s *stage) {
+			s.peer(3).renews = false
+			s.run(2100 * ms)
+			s.peer(3).renews = true
+			s.run(30 * time.Second)
+			s.outage(1300 * ms)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStage(t, 3)
+			cause(s)
+			s.endOutage()
+			if took := s.untilThirdIsBack(); took > time.Second {
+				t.Errorf("back after %v", took)
+			}
+		})
+	}
+}
+
+func TestHold_lastsWhileLeaseRequestsAreMissing(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.holdThird()
+	s.peer(3).renews = false
+	s.run(30 * time.Second)
+	s.peer(3).renews = true
+	if took := s.untilThirdIsBack(); took < 9*time.Second || took > 12*time.Second {
+		t.Errorf("back after %v", took)
+	}
+}
+
+func TestHold_failedProposalsAreNoRelapses(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.holdThird()
+	s.untilThirdIsBack()
+	s.run(30 * time.Second)
+	s.fails = 3
+	if s.outage(1300 * ms); s.core.run(3).hold != 20*time.Second {
+		t.Errorf("a hold of %v", s.core.run(3).hold)
+	}
+}
+
+// Its lease requests arrive, but it cannot return without the table that has marked it down.
+func TestSickness_memberThatGetsNoTablesIsNamed(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	old := s.peer(3).table
+	s.outage(1300 * ms)
+	s.run(20 * time.Second)
+	s.endOutage()
+	for range 100 {
+		s.peer(3).table = old
+		s.run(50 * ms)
+	}
+	if len(s.sick) != 1 || !s.sick[0].IsOut {
+		t.Errorf("it is %v; verdicts: %+v", s.state(3), s.sick)
 	}
 }

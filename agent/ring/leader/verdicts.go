@@ -21,9 +21,6 @@ type Sick struct {
 	Hold time.Duration `json:",omitempty"`
 }
 
-// gossipDelay is how long gossip needs at most to find a dead member. Until then one that is silent may be dead.
-const gossipDelay = 3 * time.Second
-
 // announce publishes the verdicts when they have changed.
 func (c *Core) announce(now time.Duration) {
 	var list []Sick
@@ -41,7 +38,7 @@ func (c *Core) announce(now time.Duration) {
 		case m.State != ring.Down || !r.isSpare || !c.table.Speaks(member.Protocol7):
 		case c.trouble.allowsHolds:
 			s.IsOut, s.Hold = true, r.hold
-		default: // it may return, and may be unable to
+		default: // nothing holds it, but it has not managed to return
 			s.IsOut = c.trouble.mostRun && now-r.downAt >= c.p.Heard
 		}
 		if !slices.ContainsFunc(c.announced, func(old Sick) bool {
@@ -57,11 +54,11 @@ func (c *Core) announce(now time.Duration) {
 	}
 }
 
-// isNamed reports whether operators and the other members should hear that a member is sick.
+// isNamed reports whether operators and the other members should hear that a member is sick, and not merely dead.
 func (c *Core) isNamed(now time.Duration, m *ring.Member, r *run) bool {
 	if m.State != ring.Down {
-		return r.sickAt != never && now-r.sickAt >= gossipDelay
+		return r.sickAt != never && now-r.sickAt >= c.p.Gossip
 	}
-	mayRun := c.silence(now, r) < c.p.Hold || now-r.reached < gossipDelay // gossip would waver on a lossy link
-	return r.hasHold() && mayRun && !r.ended
+	mayRun := c.silence(now, r) < c.p.Hold || now-r.stuckAt < c.p.Gossip
+	return r.heldUntil != never && mayRun && !r.ended
 }

@@ -70,7 +70,6 @@ type run struct {
 	added       time.Duration   // when this agent first saw it in the table
 	heard       time.Duration   // when its last message came
 	asked       time.Duration   // when its last Renew came
-	reached     time.Duration   // when it last answered a probe
 	idle        bool            // it asks less often for its lease
 	renew       *ring.Renew     // arrived since the last quorum round started
 	leaseEnd    time.Duration   // its last lease is over by then
@@ -221,7 +220,7 @@ func (c *Core) run(num member.Number) *run {
 	r := c.runs[num]
 	if r == nil || r.incarnation != m.Incarnation() {
 		r = &run{
-			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, leaseEnd: never, stampAt: never, asked: never, reached: never,
+			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, leaseEnd: never, stampAt: never, asked: never,
 			added: c.stepped, downAt: never, evidence: noEvidence(), sickness: noSickness(),
 		}
 		c.runs[num] = r

@@ -196,7 +196,7 @@ func (c *Core) onProbed(now time.Duration, ev Probed) {
 	switch ev.Result {
 	case Reached:
 		r.clear()
-		r.proof.alive, r.reached = r.proof.asked, now
+		r.proof.alive = r.proof.asked
 	case ConnRefused:
 		r.refused, r.failed = now, now
 	default:

@@ -21,16 +21,19 @@ type sickness struct {
 
 	testing   bool
 	testSent  time.Duration
-	testFault string // why it has failed its last test
+	passedAt  time.Duration // when it last passed one
+	testFault string        // why it has failed its last test
 }
 
 func noSickness() sickness {
-	return sickness{sickAt: never, stuckAt: never, heldUntil: never, backAt: never, testSent: never}
+	return sickness{sickAt: never, stuckAt: never, heldUntil: never, backAt: never, testSent: never, passedAt: never}
 }
 
-// isHeld reports whether a member that is down may not return yet.
+// isHeld reports whether a member that is down may not return yet. Even without a hold it has to pass one test, since
+// a link that is too slow for its work can look like a pause.
 func (c *Core) isHeld(now time.Duration, r *run) bool {
-	return now < r.heldUntil && r.isSpare && c.trouble.allowsHolds
+	isUntested := r.passedAt < r.downAt && c.table.Speaks(member.Protocol7)
+	return (now < r.heldUntil || isUntested) && r.isSpare && c.trouble.allowsHolds
 }
 
 // isRelapse reports whether a member has come back lately. The first second does not count, unless it has passed the
@@ -43,7 +46,7 @@ func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
 // back, or a link was already bad at the time when it was last known to run.
 func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
 	earns := r.isRelapse(now, &c.p)
-	c.eachComplaint(r, func(x *complaint) { earns = earns || x.isBad(now) && x.badSince < ran })
+	c.eachComplaint(r, func(_ member.Number, x *complaint) { earns = earns || x.isBad(now) && x.badSince < ran })
 	return earns
 }
 
@@ -52,7 +55,7 @@ func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
 func (c *Core) beginHold(now time.Duration, r *run) {
 	isRelapse := r.isRelapse(now, &c.p)
 	switch {
-	case !c.earnsHold(now, r, max(r.heard, r.reached, r.stuckAt)):
+	case !c.earnsHold(now, r, r.heard):
 		r.hold = 0
 		return
 	case isRelapse && c.table.Speaks(member.Protocol7):
@@ -87,12 +90,18 @@ func (c *Core) inheritHolds(now time.Duration, verdicts []Sick) {
 }
 
 // excuseSilence is called when a member asks for a lease after a silence. Work that has waited meanwhile shows only
-// that it was paused or cut off. If that has made it sick, the next time is a relapse.
+// that it was paused or cut off. If that has made it sick, the next time is a relapse. If it is neither sick nor
+// absent, its link to this leader stays as it is, since the silence may be the leader's fault.
 func (c *Core) excuseSilence(now time.Duration, r *run) {
 	if r.heldUntil != never || c.earnsHold(now, r, r.asked) {
 		return
 	}
-	c.eachComplaint(r, func(x *complaint) { x.waited, x.badUntil = 0, never })
+	isAccused := r.sickAt != never || c.isAbsent(now, c.table.Member(r.incarnation.Num))
+	c.eachComplaint(r, func(other member.Number, x *complaint) {
+		if isAccused || !c.isSelf(other) {
+			x.waited, x.badUntil = 0, never
+		}
+	})
 	if r.sickAt != never {
 		r.sickAt, r.hold, r.backAt = never, 0, now
 	}
@@ -102,13 +111,14 @@ func (c *Core) excuseSilence(now time.Duration, r *run) {
 // so a hold needs many.
 const testGap = 200 * time.Millisecond
 
-// testSick tests the members that are named. One that is held returns when it has failed no test for Params.Hold.
+// testSick tests the members that are named, or ask to return. One that is held returns when it has failed no test for Params.Hold.
 // For the others, the result only tells operators what is wrong.
 func (c *Core) testSick(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
-		if !c.table.Speaks(member.Protocol7) || !c.isNamed(now, m, r) || r.testing || now-r.testSent < testGap {
+		isDue := c.isNamed(now, m, r) || m.State == ring.Down && now-r.asked <= c.p.Heard
+		if !isDue || !c.table.Speaks(member.Protocol7) || r.testing || now-r.testSent < testGap {
 			continue
 		}
 		r.testing, r.testSent = true, now
@@ -122,6 +132,7 @@ func (c *Core) onTested(now time.Duration, ev Tested) {
 		return
 	}
 	if r.testing = false; ev.Fault == "" {
+		r.passedAt, c.urgent = now, c.urgent || r.heldUntil == never
 		return
 	}
 	if r.testFault = ev.Fault; r.heldUntil != never {

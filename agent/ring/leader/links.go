@@ -76,14 +76,13 @@ func (c *Core) noteSilence(now time.Duration) {
 	}
 }
 
-// isOverdue reports whether a member's lease request is late. That of a member which is down counts only if it shows
-// the table that says so, since the way back may be broken.
+// isOverdue reports whether a member is late with its lease request, or with its return.
 func (c *Core) isOverdue(now time.Duration, m *ring.Member) bool {
 	r, limit := c.run(m.Num), c.p.Heard
 	if r.asked == never || m.State == ring.Down { // it has to connect first, which takes longer in a large cluster
 		limit += (c.table.Pace() - 1) * c.p.Heard / 2
 	}
-	return c.silence(now, r) > limit || m.State == ring.Down && r.epoch < m.Changed && now-r.downAt > limit
+	return c.silence(now, r) > limit || m.State == ring.Down && now-max(r.downAt, r.heldUntil) > limit
 }
 
 // hasMostlyBadLinks reports whether this leader's links to most of the members that run are bad.
@@ -130,7 +129,7 @@ func (c *Core) links(now time.Duration) (bad, fresh []link) {
 			if x.isBad(now) {
 				bad = append(bad, l)
 			}
-			if now-x.last <= c.p.Fresh {
+			if now-x.last <= c.p.Fresh && x.symptom != silent {
 				fresh = append(fresh, l)
 			}
 		}
@@ -138,12 +137,14 @@ func (c *Core) links(now time.Duration) (bad, fresh []link) {
 	return bad, fresh
 }
 
-// eachComplaint calls f for the complaints of a member, and for those about it.
-func (c *Core) eachComplaint(r *run, f func(*complaint)) {
+// eachComplaint calls f for the complaints of a member and those about it, with the other end of the link.
+func (c *Core) eachComplaint(r *run, f func(member.Number, *complaint)) {
 	for _, from := range c.runs {
 		for i := range from.complaints {
-			if x := &from.complaints[i]; from == r || x.about == r.incarnation {
-				f(x)
+			if x := &from.complaints[i]; from == r {
+				f(x.about.Num, x)
+			} else if x.about == r.incarnation {
+				f(from.incarnation.Num, x)
 			}
 		}
 	}

@@ -455,3 +455,15 @@ func TestSickness_memberThatGetsNoTablesIsNamed(t *testing.T) {
 		t.Errorf("it is %v; verdicts: %+v", s.state(3), s.sick)
 	}
 }
+
+// A link that is too slow for a member's work lets its lease requests through once it has none.
+func TestHold_aMemberWithoutOneStillPassesATest(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.outage(1300 * ms)
+	s.peer(3).fault = "slow"
+	s.endOutage()
+	if s.run(5 * time.Second); s.state(3) != ring.Down || len(s.sick) != 1 || !s.sick[0].IsOut {
+		t.Errorf("it is %v; verdicts: %+v", s.state(3), s.sick)
+	}
+}

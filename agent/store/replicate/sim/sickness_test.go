@@ -32,14 +32,19 @@ func TestSim_oneSickMember(t *testing.T) {
 	eachSeed(t, 4, func(seed uint64) *world { return sickenOne(seed, &all) })
 }
 
-// In the first three seeds only large messages of a member are lost. In the fourth, healthy disks are slow now and then.
-// In the fifth, a leader loses packets, and hears the others too seldom to blame itself for its own waits. In the last,
-// the queues of a leader's slow links fill only after 8 s, and one after the other.
 func TestSim_sicknessThatIsHardToSee(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{9200177, 9200184, 108600657, 9200208, 107000077, 112000143} {
-		if w := sickenOne(n, &pages{}); len(w.check.broken) > 0 {
-			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
+	for name, seeds := range map[string][]uint64{
+		"only large messages are lost":                          {9200177, 9200184, 108600657},
+		"healthy disks are slow now and then":                   {9200208, 121000150},
+		"a leader with a lossy link hears the others seldom":    {107000077, 121100447, 121100649, 121100911, 121101145},
+		"the queues of a leader's slow links fill after 8 s":    {112000143},
+		"a former leader's slow link looks like a single pause": {121100145, 121100233},
+	} {
+		for _, n := range seeds {
+			if w := sickenOne(n, &pages{}); len(w.check.broken) > 0 {
+				t.Errorf("%s, %v:\n  %s", name, w.scenario, strings.Join(w.check.broken, "\n  "))
+			}
 		}
 	}
 }
@@ -119,11 +124,13 @@ func TestSim_allSlow(t *testing.T) {
 // V21: after a single pause or blip, a member is back as soon as it is heard.
 func TestSim_onePauseEarnsNoHold(t *testing.T) { eachSeed(t, 10, pauseOnce) }
 
-// In this seed a member is heard again just before it is marked down.
+// In these seeds a member is heard again just before it is marked down, or found sick.
 func TestSim_memberWakesAsItGoesDown(t *testing.T) {
 	t.Parallel()
-	if w := pauseOnce(9200177); len(w.check.broken) > 0 {
-		t.Error(strings.Join(w.check.broken, "\n"))
+	for _, n := range []uint64{9200177, 121000072, 121200041, 121200185, 121200889} {
+		if w := pauseOnce(n); len(w.check.broken) > 0 {
+			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
+		}
 	}
 }
 

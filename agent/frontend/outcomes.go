@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
+	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 )
 
@@ -56,7 +57,7 @@ type Fault struct {
 	outcomes.Fault
 	// Who names the subject, and What says what it does.
 	Who, What string
-	// IsAvoided means that this proxy has ejected the instance, and has no request left there.
+	// IsAvoided means that nobody waits for the instance at this proxy, which has ejected it or finds it well again.
 	IsAvoided bool
 }
 
@@ -87,7 +88,8 @@ func (f *Frontend) Faults() (out []Fault) {
 		switch {
 		case isStuck(found):
 			fault.What = "leaves its requests waiting while other instances answer"
-			fault.IsAvoided = slices.ContainsFunc(f.proxy.Counters(), func(c balance.Counters) bool {
+			waiting := f.proxy.Delays()[proxy.Place{Member: found.Member, ID: found.Instance}].Waiting // a silent probe counts too
+			fault.IsAvoided = waiting == 0 || slices.ContainsFunc(f.proxy.Counters(), func(c balance.Counters) bool {
 				return subjectOf(c) == found.Subject && !c.Ejected.IsZero() && c.InFlight == 0
 			})
 		case found.Rejected:

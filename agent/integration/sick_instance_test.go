@@ -88,7 +88,13 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		return isEjected(1) && len(faults) == 1 && faults[0].Instance == "bad" && strings.Contains(faults[0].What, finding)
 	})
 	endFreeze()
-	s.await(t, "it is back", func() bool { return !isEjected(0) && !isEjected(1) && len(s.agents[0].Frontend.Faults()) == 0 })
+	s.await(t, "it is back", func() bool {
+		isBack, faults := !isEjected(0), s.agents[0].Frontend.Faults()
+		if isBack && len(faults) > 0 && !faults[0].IsAvoided {
+			t.Fatal("users are said to get errors after the thaw")
+		}
+		return isBack && !isEjected(1) && len(faults) == 0
+	})
 	if cookies.Load() > 0 {
 		t.Error("a probe had cookies")
 	}

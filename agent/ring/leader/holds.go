@@ -111,8 +111,8 @@ func (c *Core) excuseSilence(now time.Duration, r *run) {
 // so a hold needs many.
 const testGap = 200 * time.Millisecond
 
-// testSick tests the members that are named, or ask to return. One that is held returns when it has failed no test for Params.Hold.
-// For the others, the result only tells operators what is wrong.
+// testSick tests the members that are named, or ask to return. One that is held returns when it has failed no test
+// for Params.Hold. For one that is up, the result only tells operators what is wrong.
 func (c *Core) testSick(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]

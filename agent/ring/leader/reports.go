@@ -83,7 +83,7 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		switch m := d.Table().Member(owner); {
 		case l.symptom != slow || m == nil || m.State == ring.Down || !c.shares.areInSync(c.table, owner, num):
 		case now-l.last > c.p.Heard/5: // if the owner has died since, the slow member may be the only one with the data
-		case c.trouble.isLeaderSick || l.from.sickAt != never: // the owner itself may be the slow one
+		case c.trouble.isGeneral || c.trouble.isLeaderSick || l.from.sickAt != never: // the owner itself may be the slow one
 		case c.isSelf(owner) && hearsNobody(c, now), mayStillServe(c, now, d.Table(), owner, l.to), !c.outlived(now, d, owner, num):
 			c.dirty = true // the next plan may know better
 		case d.DropSlow(owner, num, l.to.sickAt != never):

@@ -30,7 +30,7 @@ func (c *Core) judge(now time.Duration) {
 		allowsHolds: 3*(absent+len(sick)+mutual) <= members,
 		mostRun:     2*absent < members,
 	}
-	if c.trouble.isGeneral { // its bad links are forgotten, or they would accuse the member that recovers last
+	if 2*blamed > members && !c.trouble.isGeneral { // general trouble has ended, and its last links would accuse whoever recovered last
 		for _, l := range bad {
 			l.from.complaint(l.about, l.symptom).badUntil = never
 		}
@@ -38,7 +38,7 @@ func (c *Core) judge(now time.Duration) {
 	}
 	for _, r := range c.runs {
 		switch {
-		case !slices.Contains(sick, r):
+		case !slices.Contains(sick, r) || c.trouble.isGeneral:
 			r.sickAt = never
 		case r.sickAt == never:
 			r.sickAt, r.why, r.testFault = now, c.describe(r, bad), ""

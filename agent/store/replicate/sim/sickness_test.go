@@ -36,7 +36,7 @@ func TestSim_sicknessThatIsHardToSee(t *testing.T) {
 	t.Parallel()
 	for name, seeds := range map[string][]uint64{
 		"only large messages are lost":                          {9200177, 9200184, 108600657},
-		"healthy disks are slow now and then":                   {9200208, 121000150},
+		"healthy disks are slow now and then":                   {9200208, 121000150, 121300353, 121300513, 121300657},
 		"a leader with a lossy link hears the others seldom":    {107000077, 121100447, 121100649, 121100911, 121101145},
 		"the queues of a leader's slow links fill after 8 s":    {112000143},
 		"a former leader's slow link looks like a single pause": {121100145, 121100233},

@@ -152,7 +152,7 @@ func (n *network) post(h *host, l packet) {
 			w.logf("m%d -> m%d %s", h.idx, to, text(msg))
 		}
 		for _, u := range w.load.users {
-			u.onArrival(l)
+			u.onArrival(l, r)
 		}
 		r.step(func(t replica.Time, out *replica.Out) { r.node.Receive(t, l.from, l.epoch, msg, out) })
 		clear(b) // nothing may keep memory of the message

@@ -77,25 +77,33 @@ func sickenOne(seed uint64, all *pages) *world {
 }
 
 // V1 and V8 hold through any sickness of a member, a zone or everybody, with all kinds of clients.
-func TestSim_sicknessAnywhere(t *testing.T) {
-	eachSeed(t, 6, func(seed uint64) *world {
-		s := sickScenario(seed, 1+int(seed%7))
-		s.length, s.zones, s.replicas = 20*time.Second, int(seed%3+1)%3*3/2, uint8(1+min(seed%5, 1))
-		w := newWorld(s)
-		w.run(3 * sc)
-		sick := w.hosts[:[]int{1, (w.members + 2) / 3, (w.members + 1) / 2, w.members}[w.rng.IntN(4)]]
-		kind, out, in := w.anySickness()
-		w.infect(kind, out, in, sick...)
-		w.at(w.between(2*sc, 15*sc), -1, w.cure)
-		for w.now < w.load.end {
-			w.run(w.now + ms)
-			w.partitions = w.split // links can be so sick that members serve alone
-		}
-		if w.recover(); !w.check.over() {
-			w.check.final()
-		}
-		return w
-	})
+func TestSim_sicknessAnywhere(t *testing.T) { eachSeed(t, 6, sickenAny) }
+
+// In this seed a late copy of a renewal waits at an owner without a lease, and then prolongs the session.
+func TestSim_lateCopyOfARenewalWaits(t *testing.T) {
+	t.Parallel()
+	if w := sickenAny(121300220); len(w.check.broken) > 0 {
+		t.Error(w.check.broken)
+	}
+}
+
+func sickenAny(seed uint64) *world {
+	s := sickScenario(seed, 1+int(seed%7))
+	s.length, s.zones, s.replicas = 20*time.Second, int(seed%3+1)%3*3/2, uint8(1+min(seed%5, 1))
+	w := newWorld(s)
+	w.run(3 * sc)
+	sick := w.hosts[:[]int{1, (w.members + 2) / 3, (w.members + 1) / 2, w.members}[w.rng.IntN(4)]]
+	kind, out, in := w.anySickness()
+	w.infect(kind, out, in, sick...)
+	w.at(w.between(2*sc, 15*sc), -1, w.cure)
+	for w.now < w.load.end {
+		w.run(w.now + ms)
+		w.partitions = w.split // links can be so sick that members serve alone
+	}
+	if w.recover(); !w.check.over() {
+		w.check.final()
+	}
+	return w
 }
 
 // V21: nobody stays down for being slow if all are, or in a cluster of two.

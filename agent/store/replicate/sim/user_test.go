@@ -269,11 +269,15 @@ func (u *user) checkLate(end int64) {
 }
 
 // onArrival notes by how much a message can prolong the session, since deadlines travel as durations.
-func (u *user) onArrival(l packet) {
+func (u *user) onArrival(l packet, at *host) {
 	switch m := l.what.(type) {
 	case *message.Forward:
-		if m.Req.ID == u.id && m.Req.Kind != session.Get {
-			u.lastUse = max(u.lastUse, u.w.now)
+		if m.Req.ID != u.id || m.Req.Kind == session.Get {
+			return
+		}
+		u.lastUse = max(u.lastUse, u.w.now)
+		if !at.node.IsLeased() { // the copy waits there, even if another one was answered
+			u.lastUse = max(u.lastUse, u.w.now+int64(m.Budget))
 		}
 	case *message.Touch, *message.Replicate, *message.Records, *message.Handoff:
 		u.onDelay(l.bytes, l.made)

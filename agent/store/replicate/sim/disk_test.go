@@ -14,7 +14,8 @@ import (
 // are collected while a write is unfinished, and count only after their write. An id names
 // a log that has everything. If the disk fails, the id is removed first.
 type disk struct {
-	h *host
+	h      *host
+	stalls stalls
 
 	// The part that survives a crash.
 	log      *wal       // the log that counts; nil: none
@@ -108,9 +109,22 @@ func (p *disk) latency() int64 {
 	case p.slow > w.now:
 		return w.between(100*ms, 900*ms)
 	case w.chance(0.02):
-		return w.between(20*ms, 600*ms)
+		d := w.between(20*ms, 600*ms)
+		p.stalls.add(w.now, d)
+		return d
 	}
 	return w.between(50*us, 3*ms)
+}
+
+// stalls are the hiccups of a healthy disk. If chance brings many together, the disk is sick for a moment.
+type stalls struct {
+	sum, end int64 // the time between them is taken off the sum
+	wasSick  bool
+}
+
+func (s *stalls) add(now, d int64) {
+	s.sum, s.end = max(s.sum-max(now-s.end, 0), 0)+d, now+d
+	s.wasSick = s.wasSick || s.sum > 1300*ms // a wait is reported after 300 ms, and makes a link bad a second later
 }
 
 // load gives a new Node the log.

@@ -132,10 +132,11 @@ func TestSim_allSlow(t *testing.T) {
 // V21: after a single pause or blip, a member is back as soon as it is heard.
 func TestSim_onePauseEarnsNoHold(t *testing.T) { eachSeed(t, 10, pauseOnce) }
 
-// In these seeds a member is heard again just before it is marked down, or found sick.
+// In these seeds a member is heard again just before it is marked down, or found sick. In the last one, chance
+// makes another member's disk sick.
 func TestSim_memberWakesAsItGoesDown(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{9200177, 121000072, 121200041, 121200185, 121200889} {
+	for _, n := range []uint64{9200177, 121000072, 121200041, 121200185, 121200889, 121300288} {
 		if w := pauseOnce(n); len(w.check.broken) > 0 {
 			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
 		}
@@ -150,8 +151,11 @@ func pauseOnce(seed uint64) *world {
 	p.load(w.now + d + 6*sc)
 	[]fault{pause, isolate}[w.rng.IntN(2)](w, h, d)
 	w.run(w.now + d + 3*sc)
+	isDownInVain := func(m ring.Member) bool {
+		return m.State == ring.Down && (!w.disk || !w.hosts[w.byID[m.ID]].disk.stalls.wasSick)
+	}
 	for range 3 {
-		if slices.ContainsFunc(w.raft.table.Members, func(m ring.Member) bool { return m.State == ring.Down }) || p.missing > 0 {
+		if slices.ContainsFunc(w.raft.table.Members, isDownInVain) || p.missing > 0 {
 			w.check.fail("V21: a member is down after m%d was away for %v; %v", h.idx, dur(d), p)
 		}
 		w.run(w.now + sc)

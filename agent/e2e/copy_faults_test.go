@@ -230,7 +230,7 @@ func TestCopy_primaryDoesNotKnowOfItsFailover(t *testing.T) {
 
 		p = follow()
 		replica.Close()
-		wantAll(t, interrupt(t, p, 0), "Imported 1 key")
+		wantAll(t, interrupt(t, p, 0), "Imported 1 key", "could not be asked")
 	})
 }
 

@@ -299,6 +299,9 @@ func (m *redisMove) report(c *rediscopy.Copy, err error) error {
 	for _, reason := range c.Reasons {
 		_, _ = fmt.Fprintf(m.Err, "Left out: %s\n", term.Clean(reason))
 	}
+	for _, replica := range c.Unasked {
+		_, _ = fmt.Fprintf(m.Err, "Check yourself that no failover has happened, since a replica could not be asked: %s\n", term.Clean(replica))
+	}
 	for _, difference := range c.Differences {
 		_, _ = fmt.Fprintf(m.Err, "Differs: %s\n", term.Clean(difference))
 	}

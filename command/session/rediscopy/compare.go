@@ -1,7 +1,6 @@
 package rediscopy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +20,8 @@ type Comparison struct {
 	Evicted bool
 	// Differences names the first keys that are missing or have changed at the target.
 	Differences []string
+	// Unasked names the replicas that could not say whether they were promoted, and why.
+	Unasked []string
 }
 
 // comparer is the state of one Compare.
@@ -57,7 +58,7 @@ func (c *Copy) Compare(ctx context.Context) error {
 	if _, err := c.From.Identify(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(c.From.checkReplicas(ctx), c.To.checkReplicas(ctx)); err != nil {
+	if err := c.checkReplicas(ctx); err != nil {
 		return err
 	}
 	now, err := c.To.losses(ctx)

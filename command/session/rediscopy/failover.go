@@ -33,25 +33,30 @@ func (s *Server) noteReplicas(info, id string) {
 }
 
 // checkReplicas fails if a replica was promoted during the copy. Sentinel tells the old primary only seconds later.
-func (s *Server) checkReplicas(ctx context.Context) error {
-	for _, r := range s.replicas {
-		if s.wasReplacedBy(ctx, r) {
-			return fmt.Errorf("%s: %w: its replica %s has become a primary, as in a failover", s.Address, errUntrusted, r.address)
+func (c *Copy) checkReplicas(ctx context.Context) error {
+	for _, s := range []*Server{c.From, c.To} {
+		for _, r := range s.replicas {
+			switch isPromoted, err := s.wasReplacedBy(ctx, r); {
+			case err != nil:
+				c.Unasked = append(c.Unasked, r.address+": "+err.Error())
+			case isPromoted:
+				return fmt.Errorf("%s: %w: its replica %s has become a primary, as in a failover", s.Address, errUntrusted, r.address)
+			}
 		}
 	}
 	return nil
 }
 
 // wasReplacedBy reports whether a replica says that it was promoted. Behind NAT, its address can be another server's.
-func (s *Server) wasReplacedBy(ctx context.Context, r replica) bool {
+func (s *Server) wasReplacedBy(ctx context.Context, r replica) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, replicaTimeout)
 	defer cancel()
 	conn, err := (&Server{Network: "tcp", Address: r.address, User: s.User, Password: s.Password, TLS: s.TLS}).dial(ctx)
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer func() { _ = conn.Close() }() // it was only read
 	info, err := redis.String(redis.DoContext(conn, ctx, "INFO", "replication"))
 	fields := parseInfo(info)
-	return err == nil && fields["role"] == "master" && fields["master_replid2"] == r.id
+	return fields["role"] == "master" && fields["master_replid2"] == r.id, err
 }

@@ -10,7 +10,7 @@ import (
 
 // sickness is what the leader has concluded about a run (rules L2b and L2c).
 type sickness struct {
-	sickAt  time.Duration // since when it is up, and explains two bad links
+	sickAt  time.Duration // since when it is up, and sick
 	stuckAt time.Duration // when it was last stuck: see noteSilence
 	why     string
 	isSpare bool // it is sick or down, and the cluster can do without it
@@ -21,23 +21,21 @@ type sickness struct {
 
 	testing   bool
 	testSent  time.Duration
-	passedAt  time.Duration // when it last passed one
-	testFault string        // why it has failed its last test
+	needsTest bool   // it has failed its last test, or has had none since it went down sick
+	testFault string // why it has failed its last test
 }
 
 func noSickness() sickness {
-	return sickness{sickAt: never, stuckAt: never, heldUntil: never, backAt: never, testSent: never, passedAt: never}
+	return sickness{sickAt: never, stuckAt: never, heldUntil: never, backAt: never, testSent: never}
 }
 
-// isHeld reports whether a member that is down may not return yet. Even without a hold it has to pass one test, since
-// a link that is too slow for its work can look like a pause.
+// isHeld reports whether a member that is down may not return yet.
 func (c *Core) isHeld(now time.Duration, r *run) bool {
-	isUntested := r.passedAt < r.downAt && c.table.Speaks(member.Protocol7)
-	return (now < r.heldUntil || isUntested) && r.isSpare && c.trouble.allowsHolds
+	return r.downAt != never && (now < r.heldUntil || r.needsTest) && r.isSpare && c.trouble.allowsHolds
 }
 
-// isRelapse reports whether a member has come back lately. The first second does not count, unless it has passed the
-// tests of a hold: the evidence from before its return can still take it down.
+// isRelapse reports whether a member has come back lately. After an absence without a hold, going down within a second
+// is no relapse, since the evidence can be that of the absence.
 func (s *sickness) isRelapse(now time.Duration, p *Params) bool {
 	return (now-s.backAt > p.Heard || s.hold > 0) && now-s.backAt < p.Relapse+s.hold
 }
@@ -54,6 +52,7 @@ func (c *Core) earnsHold(now time.Duration, r *run, ran time.Duration) bool {
 // cannot be tested, so their holds do not grow.
 func (c *Core) beginHold(now time.Duration, r *run) {
 	isRelapse := r.isRelapse(now, &c.p)
+	r.needsTest = r.sickAt != never && c.table.Speaks(member.Protocol7) // a link that is too slow can look like a pause
 	switch {
 	case !c.earnsHold(now, r, r.heard):
 		r.hold = 0
@@ -89,9 +88,9 @@ func (c *Core) inheritHolds(now time.Duration, verdicts []Sick) {
 	}
 }
 
-// excuseSilence is called when a member asks for a lease after a silence. Work that has waited meanwhile shows only
-// that it was paused or cut off. If that has made it sick, the next time is a relapse. If it is neither sick nor
-// absent, its link to this leader stays as it is, since the silence may be the leader's fault.
+// excuseSilence is called when a member asks for a lease after a silence. The work that has waited meanwhile shows only
+// a pause or a partition, so the member's links are good again. Its link to this leader stays bad unless the member
+// was found sick or absent, since the silence may be the leader's fault.
 func (c *Core) excuseSilence(now time.Duration, r *run) {
 	if r.heldUntil != never || c.earnsHold(now, r, r.asked) {
 		return
@@ -103,7 +102,7 @@ func (c *Core) excuseSilence(now time.Duration, r *run) {
 		}
 	})
 	if r.sickAt != never {
-		r.sickAt, r.hold, r.backAt = never, 0, now
+		r.sickAt, r.hold, r.backAt = never, 0, now // the next time is a relapse
 	}
 }
 
@@ -117,12 +116,14 @@ func (c *Core) testSick(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
-		isDue := c.isNamed(now, m, r) || m.State == ring.Down && now-r.asked <= c.p.Heard
-		if !isDue || !c.table.Speaks(member.Protocol7) || r.testing || now-r.testSent < testGap {
+		isNamed := c.isNamed(now, m, r)
+		asksToReturn := m.State == ring.Down && r.needsTest && now-r.asked <= c.p.Heard
+		if !isNamed && !asksToReturn || !c.table.Speaks(member.Protocol7) || r.testing || now-r.testSent < testGap {
 			continue
 		}
 		r.testing, r.testSent = true, now
-		c.do(Test{Who: c.peer(m.Num), Disk: c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
+		// Only evidence makes its disk suspect. All disks may be slow.
+		c.do(Test{Who: c.peer(m.Num), Disk: isNamed && c.table.Settings.Disk && !m.Witness, Limit: c.p.TestLimit})
 	}
 }
 
@@ -131,8 +132,8 @@ func (c *Core) onTested(now time.Duration, ev Tested) {
 	if r == nil {
 		return
 	}
-	if r.testing = false; ev.Fault == "" {
-		r.passedAt, c.urgent = now, c.urgent || r.heldUntil == never
+	if r.testing, r.needsTest = false, ev.Fault != ""; !r.needsTest {
+		c.urgent = c.urgent || r.heldUntil == never
 		return
 	}
 	if r.testFault = ev.Fault; r.heldUntil != never {

@@ -60,8 +60,8 @@ func (x *complaint) repeat(now, gap time.Duration, p *Params) {
 	x.badUntil = max(x.badUntil, now+p.QuietFor)
 }
 
-// noteSilence complains of the members that gossip sees, but whose lease requests are missing. If that adds up to more
-// than gossip needs to find a dead member, the member is stuck: it runs, and gets no work through.
+// noteSilence complains of the members that gossip sees, but that are overdue. If that adds up to more than gossip needs
+// to find a dead member, the member is stuck: it runs, and gets no work through. One that is down is then held.
 func (c *Core) noteSilence(now time.Duration) {
 	self := c.table.ByID(c.self)
 	for i := range c.table.Members {
@@ -69,21 +69,27 @@ func (c *Core) noteSilence(now time.Duration) {
 		if self == nil || m == self || c.gossip.isDead(m) || !c.isOverdue(now, m) {
 			continue
 		}
-		x := c.run(self.Num).complaint(m.Incarnation(), silent)
-		if x.repeat(now, c.p.SlowGap, &c.p); x.waited >= c.p.Gossip {
-			c.run(m.Num).stuckAt = now
+		r, x := c.run(m.Num), c.run(self.Num).complaint(m.Incarnation(), silent)
+		if x.repeat(now, c.p.SlowGap, &c.p); x.waited < c.p.Gossip+c.timeToConnect() {
+			continue
+		}
+		if r.stuckAt = now; m.State == ring.Down && !c.trouble.isLeaderSick {
+			r.extendHold(now, &c.p)
 		}
 	}
 }
 
-// isOverdue reports whether a member is late with its lease request, or with its return.
+// isOverdue reports whether a member is late with its lease request, or is down and cannot return by its own fault.
 func (c *Core) isOverdue(now time.Duration, m *ring.Member) bool {
 	r, limit := c.run(m.Num), c.p.Heard
-	if r.asked == never || m.State == ring.Down { // it has to connect first, which takes longer in a large cluster
-		limit += (c.table.Pace() - 1) * c.p.Heard / 2
+	if r.asked == never { // a new leader that gave way to this load would only pass it on
+		limit += c.timeToConnect()
 	}
-	return c.silence(now, r) > limit || m.State == ring.Down && now-max(r.downAt, r.heldUntil) > limit
+	return c.silence(now, r) > limit || m.State == ring.Down && (r.epoch < m.Changed || r.needsTest)
 }
+
+// timeToConnect is how much longer the members of a large cluster may take to reach the leader.
+func (c *Core) timeToConnect() time.Duration { return (c.table.Pace() - 1) * c.p.Heard / 2 }
 
 // hasMostlyBadLinks reports whether this leader's links to most of the members that run are bad.
 func (c *Core) hasMostlyBadLinks(now time.Duration, self *run) bool {

@@ -22,7 +22,7 @@ type Params struct {
 	SlowGap      time.Duration // the longest gap between two reports of one delay
 	QuietFor     time.Duration // without a report for so long, a link is good again
 	SlowHold     time.Duration // for so long a slow replica is not filled again
-	Gossip       time.Duration // how long gossip needs at most to find a dead member; until then a silent one may be dead
+	Gossip       time.Duration // how long gossip needs, as a rule, to find a dead member; until then a silent one may be dead
 	Hold         time.Duration // the first hold of a sick member, and how long it must pass its tests
 	MaxHold      time.Duration
 	Relapse      time.Duration // a member that fails again within this time, plus its last hold, gets a longer one

@@ -10,7 +10,7 @@ import (
 
 // trouble is what the bad links show about the cluster as a whole.
 type trouble struct {
-	isGeneral    bool // more than half of the members are affected, so moving anything would make it worse
+	isGeneral    bool // the latest reports blame more than half of the members, so moving anything would make it worse
 	allowsDown   bool // few enough members are blamed that sick ones may be marked down
 	allowsHolds  bool // at most a third of the members are down, dead, sick, or at a link that is bad both ways
 	mostRun      bool // fewer than half of the members are down or dead
@@ -48,9 +48,6 @@ func (c *Core) judge(now time.Duration) {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
 		r.isSpare = (r.sickAt != never || m.State == ring.Down) && c.canDoWithout(now, m)
-		if m.State == ring.Down && r.stuckAt == now && !c.trouble.isLeaderSick {
-			r.extendHold(now, &c.p)
-		}
 		if m.ID == c.self {
 			c.trouble.isLeaderSick = r.sickAt != never || c.isHeld(now, r)
 			c.resignIfSick(now, r)
@@ -107,7 +104,7 @@ func (c *Core) blame(now time.Duration, links []link) (sick []*run, blamed, mutu
 		if len(against[worst]) == 0 {
 			return sick, blamed, mutual
 		}
-		if len(against[worst]) >= 2 || worst.stuckAt == now { // a stuck member has also asked for its lease through others
+		if len(against[worst]) >= 2 || worst.stuckAt == now { // its lease requests through other members are lost too
 			sick = append(sick, worst)
 		} else if slices.ContainsFunc(links, func(l link) bool { return l.from == worst && against[worst][l.to] }) { // it is the more accused end
 			mutual++

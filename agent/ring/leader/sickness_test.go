@@ -395,6 +395,7 @@ func TestHold_oneOutageEarnsNone(t *testing.T) {
 			s.core.p.Gossip = 10 * time.Second
 			s.outage(8 * time.Second)
 		},
+		"all members would fail a test": func(s *stage) { s.peer(3).fault = "slow"; s.outage(1300 * ms) },
 		"after a harmless silence": func(s *stage) {
 			s.peer(3).renews = false
 			s.run(2100 * ms)
@@ -457,13 +458,27 @@ func TestSickness_memberThatGetsNoTablesIsNamed(t *testing.T) {
 }
 
 // A link that is too slow for a member's work lets its lease requests through once it has none.
-func TestHold_aMemberWithoutOneStillPassesATest(t *testing.T) {
+func TestHold_aSickMemberWithoutOneStillPassesATest(t *testing.T) {
 	t.Parallel()
-	s := newStage(t, 3)
-	s.outage(1300 * ms)
-	s.peer(3).fault = "slow"
-	s.endOutage()
+	s := newStage(t, 3, refuse)
+	s.peer(3).renews, s.peer(3).fault = false, "slow"
+	s.holdThird()
+	s.peer(3).renews = true
 	if s.run(5 * time.Second); s.state(3) != ring.Down || len(s.sick) != 1 || !s.sick[0].IsOut {
 		t.Errorf("it is %v; verdicts: %+v", s.state(3), s.sick)
+	}
+}
+
+func TestHold_aFailedTestOutlastsAnAbsence(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.holdThird()
+	s.run(2 * time.Second)
+	s.peer(3).fault = "slow"
+	s.outage(1300 * ms)
+	s.run(time.Minute)
+	s.endOutage()
+	if s.run(15 * time.Second); s.state(3) != ring.Down {
+		t.Error("it is back")
 	}
 }

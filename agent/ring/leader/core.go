@@ -84,6 +84,7 @@ type run struct {
 	sickness
 	proof      proof
 	downAt     time.Duration
+	downIn     ring.Epoch // of the table that has marked it down
 	complaints []complaint
 	dropped    []drop // from its slots, within Params.SlowHold
 }
@@ -297,7 +298,7 @@ func (c *Core) adopt(now time.Duration, t *ring.Table) {
 			r.downAt = never
 			r.endHold(now)
 		case m.State == ring.Down && r.downAt == never:
-			r.downAt = now - m.Away // measured by earlier leaders
+			r.downAt, r.downIn = now-m.Away, m.Changed // measured by earlier leaders
 			c.beginHold(now, r)
 		}
 	}

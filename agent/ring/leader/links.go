@@ -85,7 +85,7 @@ func (c *Core) isOverdue(now time.Duration, m *ring.Member) bool {
 	if r.asked == never { // a new leader that gave way to this load would only pass it on
 		limit += c.timeToConnect()
 	}
-	return c.silence(now, r) > limit || m.State == ring.Down && (r.epoch < m.Changed || r.needsTest)
+	return c.silence(now, r) > limit || m.State == ring.Down && (r.epoch < r.downIn || r.needsTest)
 }
 
 // timeToConnect is how much longer the members of a large cluster may take to reach the leader.

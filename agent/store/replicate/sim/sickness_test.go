@@ -163,6 +163,16 @@ func pauseOnce(seed uint64) *world {
 	return w
 }
 
+// In these seeds the leader records a held member's absence so often that the member never has the newest table.
+func TestSim_holdEndsWhileTablesChange(t *testing.T) {
+	t.Parallel()
+	for _, n := range []uint64{121400212, 121402593} {
+		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
+			t.Errorf("%v: %v", w.scenario, w.check.broken)
+		}
+	}
+}
+
 // V20: a member that comes and goes for ten minutes returns only a few times.
 func TestSim_flappingMember(t *testing.T) { eachSeed(t, 100, flap) }
 

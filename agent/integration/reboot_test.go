@@ -182,12 +182,6 @@ func TestReboot_healthNamesTheAwaitedForAMinute(t *testing.T) {
 		if took := time.Since(began); took < time.Minute || took > 63*time.Second {
 			t.Errorf("it has waited for %v", took)
 		}
-		warns := func() bool {
-			return strings.Contains(string(m.Get("/v1/health/agent").Raw), "without the last changes of m3")
-		}
-		c.Await("m1 warns", 5*time.Second, warns)
-		c.Restart("m3", true)
-		c.Await("the warning ends", time.Minute, func() bool { return !warns() })
 	})
 }
 

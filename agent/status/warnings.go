@@ -8,7 +8,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/cluster"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/status/verdict"
 )
 
@@ -17,16 +16,7 @@ const warnFor = time.Hour
 
 // Warnings implements httpapi.Process.
 func (s *Status) Warnings() []string {
-	return slices.Concat(s.restartWarning(), s.missedWarning(), cluster.Members{Cluster: s.Cluster}.Warnings())
-}
-
-// missedWarning names the members for whose saved sessions this agent has waited in vain.
-func (s *Status) missedWarning() []string {
-	names := s.Sessions.Missed()
-	if len(names) == 0 {
-		return nil
-	}
-	return []string{"This agent serves without the last changes of " + member.List(names) + ", which may include logouts."}
+	return append(s.restartWarning(), cluster.Members{Cluster: s.Cluster}.Warnings()...)
 }
 
 // warnings records when the count of each warning has risen last, by its text.

@@ -217,6 +217,7 @@ func TestCopy_primaryDoesNotKnowOfItsFailover(t *testing.T) {
 		first("SET login 1")
 		follow := func() *agents.Process {
 			second(fmt.Sprint("REPLICAOF 127.0.0.1 ", port))
+			awaitReply(t, second, "INFO replication", "master_link_status:up")
 			awaitReply(t, first, "INFO replication", "state=online")
 			p := n.follow(t, primary.socket)
 			awaitOutput(t, p, "Following")

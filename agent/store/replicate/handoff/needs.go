@@ -34,7 +34,6 @@ type clock interface {
 type peers interface {
 	Acknowledge(to ring.Incarnation, m *message.Replicate, needFull bool)
 	IsReachable(num member.Number) bool
-	Peer(num member.Number) *replica.Peer
 	Send(to ring.Incarnation, m message.Message)
 	SendBulk(to ring.Incarnation, m message.Message)
 }

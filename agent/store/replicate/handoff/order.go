@@ -16,8 +16,8 @@ const detourFor = 10 * time.Second
 // Order keeps a request from overtaking a hand-off. The owner would change its older record, and the later stamps
 // would replace what was acknowledged to the same client before (S6).
 //
-// This member's own hinted records go ahead of the request. For those of the members to which it sent requests while it
-// was alone, requests take a detour through these.
+// This member's own hinted records go ahead of the request. For those of the members that it has used while it was alone,
+// requests take a detour through these.
 type Order struct {
 	view    *replica.View
 	records records
@@ -25,8 +25,8 @@ type Order struct {
 	peers   peers
 
 	servers [ring.Slots]member.Number // while this member was alone
+	used    ring.SlotSet              // of which such a server has got a write, or answered a read
 	until   int64
-	since   int64 // A server that has been silent since then has acknowledged nothing to this member.
 }
 
 // NewOrder returns the order of a member's requests.
@@ -85,24 +85,33 @@ func (f *Order) offer(e *session.Entry, to ring.Incarnation, last *Offer) (next 
 func (f *Order) OnAlone() {
 	if !f.HasDetours() {
 		clear(f.servers[:])
-		f.since = f.view.Now().Mono
+		clear(f.used[:])
 	}
 }
 
 // HasDetours reports whether requests may have to take a detour.
 func (f *Order) HasDetours() bool { return f.view.Now().Mono < f.until }
 
+// OnAnswer must be called for each response that another member has given to a request.
+func (f *Order) OnAnswer(h ring.Slot, from member.Number) {
+	if from == f.servers[h] {
+		f.used.Add(h)
+	}
+}
+
 // Detour must be called for each request that is sent to a slot's server. It returns the member through which the
 // request should go, or zero.
-func (f *Order) Detour(h ring.Slot, server member.Number) member.Number {
+func (f *Order) Detour(h ring.Slot, server member.Number, isWrite bool) member.Number {
 	if f.view.IsAlone() {
-		f.until, f.servers[h] = f.view.Now().Mono+int64(detourFor), server
+		if f.until, f.servers[h] = f.view.Now().Mono+int64(detourFor), server; isWrite {
+			f.used.Add(h)
+		}
 		return 0
 	}
 	switch former := f.servers[h]; {
 	case !f.HasDetours(), former == server, former == f.view.Self().Num:
 	case f.view.Incarnation(former).Num == 0, !f.peers.IsReachable(former):
-	case f.peers.Peer(former).HeardAt() >= f.since:
+	case f.used.Has(h): // otherwise no client here knows its records, and its link may be too sick for a detour
 		return former
 	}
 	return 0

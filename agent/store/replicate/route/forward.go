@@ -29,7 +29,7 @@ func (r *Router) forward(c *call, server member.Number) {
 	c.tries++
 	m := message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed}
 
-	if detour := r.order.Detour(c.slot, server); detour != 0 && !c.isRelay() {
+	if detour := r.order.Detour(c.slot, server, c.req.Kind.Mutates()); detour != 0 && !c.isRelay() {
 		r.send(c, detour, m, true)
 		return
 	}

@@ -220,6 +220,8 @@ var mutations = []mutation{
 		"if w.logged == 0 {\n\t\treturn\n", "if true {\n\t\treturn\n"}}},
 	{"a member that returns with its disk does not get the records that it missed (W6)", "serve, disk", "", []edit{{"store/replicate/transfer/transfers.go",
 		"if !ok || !t.view.Owns(h) {", "if true {"}}},
+	{"requests take no detour through a former server (S6)", "TestSim_partitions", "", []edit{{"store/replicate/handoff/order.go",
+		"case f.used.Has(h):", "case false:"}}},
 	{"hints are not logged (S6)", "serve+partitions, disk", "", []edit{{"store/replicate/replica/journal.go",
 		"if hinted {\n		flags |= putHinted\n	}", ""}, {"store/replicate/replica/hints.go",
 		"s.Records.SetHinted(e, hinted)\n	if s.Journal.on {", "s.Records.SetHinted(e, hinted)\n	if false {"}}},

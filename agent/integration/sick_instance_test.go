@@ -47,16 +47,15 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		s.addAgent(t, 2, func(cfg *config.Runtime) { cfg.Services = []api.ServiceRegistration{registrationOf(id, app)} })
 	}
 	s.awaitPorts(t)
-	visit := func(at int, cookies ...*http.Cookie) (instance string, set []*http.Cookie) {
+	visit := func(at int, cookie *http.Cookie) (instance string, set []*http.Cookie) {
 		q, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+proxyOf(s.agents[at])+"/page", nil)
-		for _, cookie := range cookies {
+		if cookie != nil {
 			q.AddCookie(cookie)
 		}
 		q.Close = true
 		resp, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
-			t.Error(err)
-			return "", nil
+			t.Fatal(err)
 		}
 		_ = resp.Body.Close()
 		return resp.Header.Get("Instance"), resp.Cookies()
@@ -64,7 +63,7 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 	var user *http.Cookie
 	for _, want := range []string{"good", "bad"} {
 		s.await(t, "a user is at "+want, func() bool {
-			instance, set := visit(0)
+			instance, set := visit(0, nil)
 			if len(set) > 0 {
 				user = set[0]
 			}
@@ -72,11 +71,6 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		})
 	}
 	hangs.Store(true)
-	loggedIn := make(chan string, 1)
-	go func() {
-		instance, _ := visit(0, user, &http.Cookie{Name: "session", Value: "1"})
-		loggedIn <- instance
-	}()
 	if instance, _ := visit(0, user); instance != "good" {
 		t.Fatalf("the waiting request was answered by %q", instance)
 	}
@@ -94,9 +88,6 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		return isEjected(1) && len(faults) == 1 && faults[0].Instance == "bad" && strings.Contains(faults[0].What, finding)
 	})
 	endFreeze()
-	if instance := <-loggedIn; instance != "bad" { // two attempts could both save its session
-		t.Errorf("the request with a session was answered by %q", instance)
-	}
 	s.await(t, "it is back", func() bool {
 		isBack, faults := !isEjected(0), s.agents[0].Frontend.Faults()
 		if isBack && len(faults) > 0 && !faults[0].IsAvoided {

@@ -11,7 +11,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
-	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -95,7 +94,7 @@ func (x *exchange) DropIdle() {
 func (x *exchange) Waits(since time.Time, move func()) (end func(answered bool)) {
 	i, w := x.instance(), &balance.Wait{Client: x.clientKey(), Page: pageOf(x.Request), Since: since, Counts: x.rt.Outlier.Failures > 0}
 	if !x.rt.Sticky.Strict { // otherwise no other instance may be allowed to take it
-		w.Move, w.Tried, w.HasSession = move, slices.Clone(x.choose.Tried), affinity.MayHaveSession(x.Request, &x.rt.Sticky)
+		w.Move, w.Tried = move, slices.Clone(x.choose.Tried)
 	}
 	i.BeginWait(w)
 	return func(answered bool) {

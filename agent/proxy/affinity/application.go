@@ -27,17 +27,6 @@ func requestID(q *http1.Request, s *route.Sticky) []byte {
 	return targetID(q.Path, q.Query, s)
 }
 
-// MayHaveSession reports whether a request has anything by which the application could know its user: a cookie other
-// than the proxy's, credentials, or an id where the route looks for one.
-func MayHaveSession(q *http1.Request, s *route.Sticky) bool {
-	for _, f := range q.Fields.Fields {
-		if f.Known == http1.Cookie && (bytes.ContainsRune(f.Value, ';') || !bytes.HasPrefix(f.Value, []byte(s.Cookie+"="))) {
-			return true
-		}
-	}
-	return len(q.Value("authorization")) > 0 || len(requestID(q, s)) > 0
-}
-
 // hasID reports whether a request has the id in any of the places where the route
 // looks for the application's ids.
 func hasID(q *http1.Request, s *route.Sticky, id []byte) bool {

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -24,27 +23,4 @@ func FuzzApplicationID(f *testing.F) {
 			t.Errorf("%q of %q", value, line)
 		}
 	})
-}
-
-func TestMayHaveSession(t *testing.T) {
-	t.Parallel()
-	s := &route.Sticky{Cookie: "RONDEL", LearnHeader: "x-session"}
-	for fields, want := range map[string]bool{
-		"Accept: */*":                       false,
-		"Cookie: RONDEL=a":                  false,
-		"Cookie: sid=b":                     true,
-		"Cookie: RONDEL2=b":                 true,
-		"Cookie: RONDEL=a; sid=b":           true,
-		"Cookie: RONDEL=a\r\nCookie: sid=b": true,
-		"Authorization: Bearer b":           true,
-		"X-Session: b":                      true,
-	} {
-		var q http1.Request
-		if err := q.Parse([]byte("GET / HTTP/1.1\r\nHost: x\r\n" + fields + "\r\n\r\n")); err != nil {
-			t.Fatal(err)
-		}
-		if MayHaveSession(&q, s) != want {
-			t.Errorf("%q: want %v", fields, want)
-		}
-	}
 }

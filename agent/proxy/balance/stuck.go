@@ -128,9 +128,8 @@ func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
 		if d.IsStuck = i.review.isOut || i.review.seconds >= stuckSeconds; d != i.Delays() {
 			i.review.delays.Store(&d)
 		}
-		hasFailed := !i.IsUsable() && !i.Maintenance // an instance that is only stuck is likely to finish its requests
-		if (hasFailed || i.review.isOut) && !slices.ContainsFunc(all, (*Instance).isSilentButIn) {
-			i.waits.move(slices.DeleteFunc(slices.Clone(all), func(to *Instance) bool { return !to.replaces(i, now) }), hasFailed)
+		if hasFailed := i.review.isOut || !i.IsUsable() && !i.Maintenance; hasFailed && !slices.ContainsFunc(all, (*Instance).isSilentButIn) {
+			i.waits.moveAll(slices.DeleteFunc(slices.Clone(all), func(to *Instance) bool { return !to.replaces(i, now) }))
 		}
 	}
 }

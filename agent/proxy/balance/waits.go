@@ -31,9 +31,6 @@ type Wait struct {
 
 	Move  func()      // sends it to another instance; nil: it has to stay
 	Tried []*Instance // it cannot move there
-	// HasSession means that the application may save a session for it. If the request moves, its first attempt can do
-	// that later, and undo what the user has done meanwhile.
-	HasSession bool
 
 	ended time.Time
 }
@@ -89,12 +86,12 @@ func (s *waits) recent(after, now time.Time) (all []*Wait) {
 	return slices.DeleteFunc(all, func(w *Wait) bool { return !w.Counts || w.Since.Before(after) })
 }
 
-// move sends the waiting requests to other instances. It keeps the lock, since Move may not be called after EndWait.
-func (s *waits) move(to []*Instance, withSessions bool) {
+// moveAll sends the waiting requests to other instances. It keeps the lock, since Move may not be called after EndWait.
+func (s *waits) moveAll(to []*Instance) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for w := range s.running {
-		if w.Move != nil && (withSessions || !w.HasSession) && slices.ContainsFunc(to, w.isNewAt) {
+		if w.Move != nil && slices.ContainsFunc(to, w.isNewAt) {
 			w.Move()
 		}
 	}

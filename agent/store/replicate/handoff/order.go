@@ -16,8 +16,8 @@ const detourFor = 10 * time.Second
 // Order keeps a request from overtaking a hand-off. The owner would change its older record, and the later stamps
 // would replace what was acknowledged to the same client before (S6).
 //
-// This member's own hinted records go ahead of the request. For those of the members that it has used while it was alone,
-// requests take a detour through these.
+// This member's own hinted records go ahead of the request. A member that served the slot while this one was alone may
+// have more, so the request takes a detour through that member.
 type Order struct {
 	view    *replica.View
 	records records
@@ -25,8 +25,10 @@ type Order struct {
 	peers   peers
 
 	servers [ring.Slots]member.Number // while this member was alone
-	used    ring.SlotSet              // of which such a server has got a write, or answered a read
-	until   int64
+	// used has the slots for which this member, while alone, has received a response or sent a write. Of the others no
+	// client here has seen or changed a record, and a detour could only be slow.
+	used  ring.SlotSet
+	until int64
 }
 
 // NewOrder returns the order of a member's requests.
@@ -92,9 +94,9 @@ func (f *Order) OnAlone() {
 // HasDetours reports whether requests may have to take a detour.
 func (f *Order) HasDetours() bool { return f.view.Now().Mono < f.until }
 
-// OnAnswer must be called for each response that another member has given to a request.
-func (f *Order) OnAnswer(h ring.Slot, from member.Number) {
-	if from == f.servers[h] {
+// OnAnswer must be called for each response to a request that was sent to a slot's server.
+func (f *Order) OnAnswer(h ring.Slot, server member.Number) {
+	if server == f.servers[h] {
 		f.used.Add(h)
 	}
 }
@@ -103,7 +105,8 @@ func (f *Order) OnAnswer(h ring.Slot, from member.Number) {
 // request should go, or zero.
 func (f *Order) Detour(h ring.Slot, server member.Number, isWrite bool) member.Number {
 	if f.view.IsAlone() {
-		if f.until, f.servers[h] = f.view.Now().Mono+int64(detourFor), server; isWrite {
+		f.until, f.servers[h] = f.view.Now().Mono+int64(detourFor), server
+		if isWrite { // it may take effect without a response
 			f.used.Add(h)
 		}
 		return 0
@@ -111,7 +114,7 @@ func (f *Order) Detour(h ring.Slot, server member.Number, isWrite bool) member.N
 	switch former := f.servers[h]; {
 	case !f.HasDetours(), former == server, former == f.view.Self().Num:
 	case f.view.Incarnation(former).Num == 0, !f.peers.IsReachable(former):
-	case f.used.Has(h): // otherwise no client here knows its records, and its link may be too sick for a detour
+	case f.used.Has(h):
 		return former
 	}
 	return 0

@@ -50,7 +50,7 @@ type Writes interface {
 // Order keeps requests behind the hand-offs that they depend on (S6). See handoff.Order.
 type Order interface {
 	SendAhead(h ring.Slot, id session.ID, owner member.Number, last *handoff.Offer) (next *handoff.Offer, waits bool)
-	OnAnswer(h ring.Slot, from member.Number)
+	OnAnswer(h ring.Slot, server member.Number)
 	Detour(h ring.Slot, server member.Number, isWrite bool) member.Number
 	HasDetours() bool
 }

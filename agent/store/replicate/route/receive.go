@@ -68,8 +68,9 @@ func (r *Router) OnReply(from ring.Incarnation, m *message.Reply) {
 	if !c.req.Kind.Mutates() {
 		r.leases.OnReply(c.slot, resp, r.began(c))
 	}
-	if r.settle(c, resp, 1); c.state == done {
-		r.order.OnAnswer(c.slot, from.Num)
+	r.settle(c, resp, 1)
+	if c.state == done {
+		r.order.OnAnswer(c.slot, c.sentTo)
 	}
 
 	hasLearned := c.sentEpoch != r.view.Table().Slots[c.slot].Epoch // a newer table came with the reply

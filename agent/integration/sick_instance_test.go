@@ -55,7 +55,8 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		q.Close = true
 		resp, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
-			t.Fatal(err)
+			t.Error(err)
+			return "", nil
 		}
 		_ = resp.Body.Close()
 		return resp.Header.Get("Instance"), resp.Cookies()
@@ -71,9 +72,11 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		})
 	}
 	hangs.Store(true)
-	if instance, _ := visit(0, user); instance != "good" {
-		t.Fatalf("the waiting request was answered by %q", instance)
-	}
+	waiting := make(chan string, 1)
+	go func() {
+		instance, _ := visit(0, user)
+		waiting <- instance
+	}()
 	isEjected := func(at int) bool {
 		for _, i := range s.agents[at].Frontend.Instances() {
 			if !i.EjectedUntil.IsZero() {
@@ -83,11 +86,17 @@ func TestHangingInstance_losesItsUsersAtAllProxies(t *testing.T) {
 		return false
 	}
 	const finding = "leaves its requests waiting"
-	s.await(t, "the other proxy knows", func() bool {
+	s.await(t, "both proxies know", func() bool {
 		faults := s.agents[1].Frontend.Faults()
-		return isEjected(1) && len(faults) == 1 && faults[0].Instance == "bad" && strings.Contains(faults[0].What, finding)
+		return isEjected(0) && isEjected(1) && len(faults) == 1 && faults[0].Instance == "bad" && strings.Contains(faults[0].What, finding)
 	})
+	if instance, _ := visit(0, user); instance != "good" {
+		t.Errorf("the user's next request was answered by %q", instance)
+	}
 	endFreeze()
+	if instance := <-waiting; instance != "bad" { // a second attempt could be overwritten by the first
+		t.Errorf("the waiting request was answered by %q", instance)
+	}
 	s.await(t, "it is back", func() bool {
 		isBack, faults := !isEjected(0), s.agents[0].Frontend.Faults()
 		if isBack && len(faults) > 0 && !faults[0].IsAvoided {

@@ -92,7 +92,7 @@ func (b *Backend) Probed(isSilent, isKnown bool) {
 	b.review.isProbing.Store(false)
 }
 
-// Review ejects the instances that are stuck, and moves the requests that wait for an instance which gets no new ones.
+// Review ejects the instances that are stuck, and moves the requests that wait for an instance whose check fails.
 // One goroutine calls it once a second. o is nil if no route ejects the service's instances.
 func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
 	g.mu.Lock()
@@ -128,7 +128,9 @@ func (g *Service) Review(o *route.Outlier, by Reviewer, now time.Time) {
 		if d.IsStuck = i.review.isOut || i.review.seconds >= stuckSeconds; d != i.Delays() {
 			i.review.delays.Store(&d)
 		}
-		if hasFailed := i.review.isOut || !i.IsUsable() && !i.Maintenance; hasFailed && !slices.ContainsFunc(all, (*Instance).isSilentButIn) {
+		// An instance that is only stuck keeps its requests. It would finish those that have moved too, and save their
+		// sessions over what the users have done meanwhile.
+		if hasFailed := !i.IsUsable() && !i.Maintenance; hasFailed && !slices.ContainsFunc(all, (*Instance).isSilentButIn) {
 			i.waits.moveAll(slices.DeleteFunc(slices.Clone(all), func(to *Instance) bool { return !to.replaces(i, now) }))
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	returnPause = 5 * time.Second
 	// probePause is the least time between a probe that was answered and the next one.
 	probePause = 5 * time.Second
-	// stayOut is by how much each review prolongs the ejection of a silent instance.
+	// stayOut is by how much each review prolongs the ejection of an instance that is silent, or for which clients wait.
 	stayOut = 2 * time.Second
 )
 
@@ -202,6 +202,8 @@ func (i *Instance) judge(d Delays, o *route.Outlier, by Reviewer, now time.Time)
 	switch r := &i.review; {
 	case r.isOut && (r.isSilent.Load() || r.isProbing.Load()):
 		r.probedAt = now // probePause then outlasts stayOut
+		fallthrough
+	case r.isOut && d.Waiting > 0: // those clients move only with their next request
 		if until := now.Add(stayOut); !i.isEjected(until) {
 			i.keepOut(until)
 		}

@@ -414,3 +414,22 @@ func TestStuck_probesAreRare(t *testing.T) {
 		t.Errorf("%d probes for three long polls", m.probes)
 	}
 }
+
+// Users move only with their next request, so the instance must not return while they wait for the last one.
+func TestStuck_patientUsersWaitOnlyOnce(t *testing.T) {
+	t.Parallel()
+	eachModel(t, func(m *model) {
+		m.addEverywhere(8, visitor{page: article, pause: 4 * time.Second, patience: time.Minute, stays: true})
+		m.pass(10 * time.Second)
+		slow := 0
+		m.takes = func(at int, page uint64) time.Duration {
+			if at == 0 && page == article {
+				slow++
+			}
+			return sickAt(30*time.Second, article)(at, page)
+		}
+		if m.pass(90 * time.Second); slow != 8 || m.isAnyOut() {
+			t.Errorf("8 users have waited %d times; ejected at %d proxies", slow, m.ejectedAt(0))
+		}
+	})
+}
